@@ -9,7 +9,6 @@
 #include "rhea/finetune/base_model.h"
 #include "rhea/finetune/plan/finetune_plan.h"
 #include "rhea/finetune/prepare_model.h"
-#include "rhea/finetune/results.h"
 #include "rhea/finetune/selection/held_out_evaluator.h"
 #include "rhea/finetune/tuned_defaults.h"
 #include "rhea/peft/dropout.h"

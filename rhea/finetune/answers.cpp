@@ -11,7 +11,6 @@
 #include "rhea/distributed/process_group.h"
 #include "rhea/eval/table_lines.h"
 #include "rhea/eval/tasks/answers.h"
-#include "rhea/finetune/frozen_model.h"
 #include "rhea/inference/cache_size.h"
 #include "rhea/models/model.h"
 #include "rhea/pretrained/pretrained.h"
@@ -39,6 +38,26 @@ void add_prompts(const Batch& batch, std::int64_t row, std::vector<Tokens>& prom
       prompts.push_back(std::move(prompt));
     }
   }
+}
+
+// The first `count` documents up to their first target: questions without their answers. Rewinds the loader.
+std::vector<Tokens> held_out_prompts(DataLoader& validation, std::int64_t count) {
+  std::vector<Tokens> prompts;
+  validation.rewind();
+  while (static_cast<std::int64_t>(prompts.size()) < count) {
+    const auto step = validation.next_step();
+    if (!step) {
+      break;
+    }
+    for (const Batch& batch : *step) {
+      for (std::int64_t row = 0; row < batch.rows; ++row) {
+        add_prompts(batch, row, prompts);
+      }
+    }
+  }
+  validation.rewind();
+  prompts.resize(std::min(prompts.size(), static_cast<std::size_t>(count)));
+  return prompts;
 }
 
 Task prompts_task(std::vector<Tokens> prompts, const Tokens& end_tokens, std::int64_t max_new_tokens) {
@@ -93,33 +112,6 @@ std::string one_line(const Task& task, const Tokenizer& tokenizer, const Tokens&
 }
 
 }  // namespace
-
-std::vector<Tokens> held_out_prompts(DataLoader& validation, std::int64_t count) {
-  std::vector<Tokens> prompts;
-  validation.rewind();
-  while (static_cast<std::int64_t>(prompts.size()) < count) {
-    const auto step = validation.next_step();
-    if (!step) {
-      break;
-    }
-    for (const Batch& batch : *step) {
-      for (std::int64_t row = 0; row < batch.rows; ++row) {
-        add_prompts(batch, row, prompts);
-      }
-    }
-  }
-  validation.rewind();
-  prompts.resize(std::min(prompts.size(), static_cast<std::size_t>(count)));
-  return prompts;
-}
-
-void print_answers(const ResultConfig& config, Model& model, const Pretrained& base, const Tokenizer& tokenizer,
-                   DataLoader* validation) {
-  if (validation == nullptr || config.answers == 0) {
-    return;
-  }
-  print_answers(config, *load_frozen_model(base, model), model, base, tokenizer, *validation);
-}
 
 void print_answers(const ResultConfig& config, Model& before, Model& now, const Pretrained& base, const Tokenizer& tokenizer,
                    DataLoader& validation) {

@@ -13,14 +13,7 @@ class DataLoader;
 struct Pretrained;
 struct ResultConfig;
 
-// The first `count` documents of a validation set up to their first target: questions without their answers. Rewinds the loader.
-std::vector<std::vector<std::int32_t>> held_out_prompts(DataLoader& validation, std::int64_t count);
-
-// To standard output: question, answer of the base, answer of the model. Without validation there is nothing to ask.
-void print_answers(const ResultConfig& config, Model& model, const Pretrained& base, const Tokenizer& tokenizer,
-                   DataLoader* validation);
-
-// Does the same with a base that is loaded.
+// To standard output: question, answer of the base, answer of the model.
 void print_answers(const ResultConfig& config, Model& before, Model& now, const Pretrained& base, const Tokenizer& tokenizer,
                    DataLoader& validation);
 

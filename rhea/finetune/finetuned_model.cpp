@@ -125,7 +125,7 @@ std::string trained_qat_type(const FinetuneConfig& config, const Model& model) {
     return {};
   }
   if (std::ranges::none_of(model.linears(), [](const Linear& linear) { return static_cast<bool>(linear.replacement); })) {
-    log_warning("model.qat had no effect, because this recipe does not call prepare_model()");
+    log_warning("model.qat had no effect, because this recipe does not call build_model(plan)");
     return {};
   }
   return config.model.qat;

@@ -7,6 +7,7 @@
 #include "rhea/distributed/world.h"
 #include "rhea/finetune/chat_tokens.h"
 #include "rhea/finetune/finetuned_model.h"
+#include "rhea/finetune/plan/finetune_plan.h"
 #include "rhea/finetune/shared_conversions.h"
 #include "rhea/models/moe_linear.h"
 #include "rhea/parallel/exchange.h"
@@ -99,6 +100,14 @@ void load_for_training(Model& model, const Layout& layout, const FinetuneConfig&
   }
 }
 
+// `groups` is a Mesh or ParallelGroups.
+PreparedModel prepare_in_groups(Model& model, const FinetunePlan& plan, const auto& groups) {
+  const FinetuneConfig& config = plan.config();
+  PreparedModel prepared = configure_model(model, config, plan.world(), groups, backward_precision(config, plan.provenance()));
+  load_for_training(model, prepared.layout, config, plan.world(), plan.base(), plan.provenance());
+  return prepared;
+}
+
 // Returns 0 if the layer has no adapter.
 std::int64_t rank_of_adapter(const Model& model, const MoeLinear& layer) {
   for (const Parameter& parameter : model.parameters()) {
@@ -170,24 +179,22 @@ void check_adapter_layout(const Model& model, const FinetuneConfig& config) {
   }
 }
 
-PreparedModel prepare_model(Model& model, const FinetuneConfig& config, const World& world, const Mesh& mesh,
-                            const Pretrained& base, const Provenance& plan) {
-  PreparedModel prepared = configure_model(model, config, world, mesh, backward_precision(config, plan));
-  load_for_training(model, prepared.layout, config, world, base, plan);
-  return prepared;
+TrainableModel build_model(const FinetunePlan& plan) {
+  auto model = build_model(plan.base(), plan.config().training.seq_len);
+  PreparedModel prepared = prepare_in_groups(*model, plan, plan.mesh());
+  return {std::move(model), std::move(prepared)};
 }
 
 // One process has no layers to exchange, and all-reduces its gradients after the backward pass.
-PreparedModel prepare_model(Model& model, const FinetuneConfig& config, const World& world, const ParallelGroups& groups,
-                            const Pretrained& base, const Provenance& plan) {
-  if (world.size() == 1) {
-    PreparedModel prepared = prepare_model(model, config, world, Mesh(world.ranks(), {}), base, plan);
+TrainableModel build_model(const FinetunePlan& plan, const ParallelGroups& groups) {
+  auto model = build_model(plan.base(), plan.config().training.seq_len);
+  const bool is_alone = plan.world().size() == 1;
+  PreparedModel prepared =
+      is_alone ? prepare_in_groups(*model, plan, Mesh(plan.world().ranks(), {})) : prepare_in_groups(*model, plan, groups);
+  if (is_alone) {
     prepared.layout = Layout(groups.ranks);
-    return prepared;
   }
-  PreparedModel prepared = configure_model(model, config, world, groups, backward_precision(config, plan));
-  load_for_training(model, prepared.layout, config, world, base, plan);
-  return prepared;
+  return {std::move(model), std::move(prepared)};
 }
 
 }  // namespace rhea

@@ -1,4 +1,4 @@
-#include "rhea/finetune/results.h"
+// The last step of a fine-tune: writes adapter/ or model/ from the fp32 master weights, and compares it with the base.
 
 #include "rhea/checkpoint/safetensors.h"
 #include "rhea/checkpoint/spill.h"
@@ -13,7 +13,10 @@
 #include "rhea/finetune/comparison/run_host.h"
 #include "rhea/finetune/export/model_card.h"
 #include "rhea/finetune/export/result_check.h"
+#include "rhea/finetune/finetune_parts.h"
 #include "rhea/finetune/frozen_model.h"
+#include "rhea/finetune/plan/finetune_plan.h"
+#include "rhea/finetune/selection/held_out_evaluator.h"
 #include "rhea/finetune/selection/selection_files.h"
 #include "rhea/finetune/selection/shipped_answers.h"
 #include "rhea/ops/cpu/prepare_cpu.h"
@@ -90,7 +93,9 @@ std::vector<std::string> save_added_parameters(const FinetuneConfig& config, con
 
 // A sharded run has not planned for the memory of its base.
 void show_without_scores(const FinetuneConfig& config, const Pretrained& base, const FinetuneParts& parts, Model& tuned) {
-  print_answers(config.result, tuned, base, parts.tokenizer, parts.validation);
+  if (parts.validation != nullptr && config.result.answers > 0) {
+    print_answers(config.result, *load_frozen_model(base, tuned), tuned, base, parts.tokenizer, *parts.validation);
+  }
   if (config.eval.enable && plan_comparison(config).asks_general_questions && !parts.layout.is_sharded()) {
     report_general_questions({config, base, *load_frozen_model(base, tuned), tuned}, parts);
   }
@@ -144,9 +149,14 @@ bool compare_saved_model(const FinetuneConfig& config, const Pretrained& base, c
 
 }  // namespace
 
-void write_unscored_results(const FinetuneConfig& config, const Pretrained& base, const FinetuneParts& parts,
-                            std::int64_t best_step) {
-  save_model(config, base, parts, {.best_step = best_step}, ShippedAnswers());
+void write_results(const FinetunePlan& plan, TrainingRun& run) {
+  const FinetuneConfig& config = plan.config();
+  set_exits_as_unfinished(config.job.fail_if_unfinished);
+  if (run.progress().stopped) {
+    return;
+  }
+  const FinetuneParts parts = finetune_parts(run);
+  save_model(config, plan.base(), parts, {.best_step = step_of_selected_weights(run)}, ShippedAnswers());
   if (parts.world.rank() == 0) {
     write_result_checksums(config.job.dump_folder);
   }
@@ -154,8 +164,12 @@ void write_unscored_results(const FinetuneConfig& config, const Pretrained& base
   set_exits_as_unfinished(false);
 }
 
-void write_results(const FinetuneConfig& config, const Pretrained& base, const FinetuneParts& parts,
-                   HeldOutEvaluator& evaluator) {
+void write_results(const FinetunePlan& plan, HeldOutEvaluator& evaluator) {
+  const FinetuneConfig& config = plan.config();
+  const Pretrained& base = plan.base();
+  const FinetuneParts& parts = evaluator.parts();
+  evaluator.evaluate_last_step();
+  evaluator.restore_best();
   set_exits_as_unfinished(config.job.fail_if_unfinished);
   if (parts.state.progress.stopped) {
     return;

@@ -13,9 +13,7 @@
 #include "rhea/finetune/grpo/reward_sum.h"
 #include "rhea/finetune/pictures/picture_plan.h"
 #include "rhea/finetune/plan/folder_rules.h"
-#include "rhea/finetune/prepare_model.h"
 #include "rhea/finetune/replay/replay_plan.h"
-#include "rhea/finetune/results.h"
 #include "rhea/train/checks/same_job.h"
 #include "rhea/train/plan/dry_run.h"
 #include "rhea/train/pretraining/best_module.h"
@@ -43,7 +41,7 @@ FinetunePlan::FinetunePlan(const FinetuneConfig& config, const World& world, con
     fail_usage("FinetunePlan: with an IndexedFinetuneConfig, pass the number of examples and their hash too");
   }
   const RunFolder::Access access = dry_run != nullptr ? dry_run->access : RunFolder::Access::kWrite;
-  folder_ = std::make_unique<RunFolder>(config, world, same_adapter_rule(config), result_rules(config), access);
+  folder_ = open_finetune_folder(config, world, access);
   if (const GrpoSection* grpo = config.rollouts()) {
     folder_->identity().set(RunIdentity::Part::kReward, hash_of_scripts(*grpo));
   }
@@ -68,7 +66,7 @@ FinetunePlan::FinetunePlan(const IndexedFinetuneConfig& config, const World& wor
                            std::uint64_t content_hash)
     : TrainingPlan(config, world, /*dry_run=*/nullptr) {
   check_plan(config);
-  folder_ = std::make_unique<RunFolder>(config, world, same_adapter_rule(config), result_rules(config));
+  folder_ = open_finetune_folder(config, world, RunFolder::Access::kWrite);
   base_ = open_base_model(config, *folder_);
   check_model(*build_model(base_, config.training.seq_len));
   tokenizer_ = build_tokenizer(config.tokenizer, base_.tokenizer);
@@ -107,18 +105,6 @@ void FinetunePlan::plan_examples(const Model& shapes) {
   replay_ = plan_replay(*this);
 }
 
-TrainableModel build_model(const FinetunePlan& plan) {
-  auto model = build_model(plan.base(), plan.config().training.seq_len);
-  PreparedModel prepared = prepare_model(*model, plan.config(), plan.world(), plan.mesh(), plan.base(), plan.provenance());
-  return {std::move(model), std::move(prepared)};
-}
-
-TrainableModel build_model(const FinetunePlan& plan, const ParallelGroups& groups) {
-  auto model = build_model(plan.base(), plan.config().training.seq_len);
-  PreparedModel prepared = prepare_model(*model, plan.config(), plan.world(), groups, plan.base(), plan.provenance());
-  return {std::move(model), std::move(prepared)};
-}
-
 FinetuneParts finetune_parts(RunContext& run) {
   return {run.world, run.layout, run.tokenizer, run.state, run.validation, run.checkpointer, run.log};
 }
@@ -137,19 +123,6 @@ HeldOutEvaluator build_evaluator(const FinetunePlan& plan, TrainingRun& run, Rec
 void evaluate_if_due(TrainingRun& run, HeldOutEvaluator& evaluator) {
   evaluator.evaluate_if_due();
   run.progress().stopped_early = evaluator.is_out_of_patience();
-}
-
-void write_results(const FinetunePlan& plan, HeldOutEvaluator& evaluator) {
-  evaluator.evaluate_last_step();
-  evaluator.restore_best();
-  write_results(plan.config(), plan.base(), evaluator.parts(), evaluator);
-}
-
-void write_results(const FinetunePlan& plan, TrainingRun& run) {
-  set_exits_as_unfinished(plan.config().job.fail_if_unfinished);
-  if (!run.progress().stopped) {
-    write_unscored_results(plan.config(), plan.base(), finetune_parts(run), step_of_selected_weights(run));
-  }
 }
 
 }  // namespace rhea

@@ -46,7 +46,8 @@ FinetuneParts finetune_parts(RunContext& run);
 HeldOutEvaluator build_evaluator(const FinetunePlan& plan, TrainingRun& run, RecipeMetric metric = {});
 // Scores the held-out examples and keeps the best weights. That may begin the decay, or end the run.
 void evaluate_if_due(TrainingRun& run, HeldOutEvaluator& evaluator);
-// Scores the model as it is now, takes the best weights if the run selects them, and writes adapter/ or model/.
+// Scores the model as it is now, takes the best weights if the run selects them, and writes adapter/ or model/. With
+// result.merged_model, the model's adapter is merged afterwards.
 void write_results(const FinetunePlan& plan, HeldOutEvaluator& evaluator);
 // Writes the model as it is now, without scores. For a run that has no evaluator.
 void write_results(const FinetunePlan& plan, TrainingRun& run);

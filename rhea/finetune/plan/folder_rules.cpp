@@ -17,7 +17,7 @@ namespace {
 namespace fs = std::filesystem;
 
 // The base itself is compared when the checkpoint is loaded: it may have moved.
-void require_same_adapter(const TrainConfig& config_before, const FinetuneConfig& now, const std::string& folder,
+void require_same_adapter(const FinetuneConfig& now, const TrainConfig& config_before, const std::string& folder,
                           std::string_view advice) {
   if (!differing_keys(InChild::kMustMatch, keys_of(config_before), keys_of(now)).empty()) {
     fail_usage("{} holds a run that trains something else ({}): {}", folder, changes_of_model(config_before, now, "adapter"),
@@ -80,15 +80,10 @@ bool has_stopped_early(const FinetuneConfig& config, const fs::path& checkpoint,
 
 }  // namespace
 
-RunFolder::RequireSameModel same_adapter_rule(const FinetuneConfig& config) {
-  return [&config](const TrainConfig& before, const std::string& folder, std::string_view advice) {
-    require_same_adapter(before, config, folder, advice);
-  };
-}
-
-ResultRules result_rules(const FinetuneConfig& config) {
-  return {.are_complete = std::bind_front(has_complete_results, std::cref(config)),
-          .has_stopped_early = std::bind_front(has_stopped_early, std::cref(config))};
+std::unique_ptr<RunFolder> open_finetune_folder(const FinetuneConfig& config, const World& world, RunFolder::Access access) {
+  const ResultRules results{.are_complete = std::bind_front(has_complete_results, std::cref(config)),
+                            .has_stopped_early = std::bind_front(has_stopped_early, std::cref(config))};
+  return std::make_unique<RunFolder>(config, world, std::bind_front(require_same_adapter, std::cref(config)), results, access);
 }
 
 }  // namespace rhea

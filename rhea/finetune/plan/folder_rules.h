@@ -3,9 +3,10 @@
 
 #include "rhea/train/run_folder.h"
 
+#include <memory>
+
 namespace rhea {
 
-RunFolder::RequireSameModel same_adapter_rule(const FinetuneConfig& config);
-ResultRules result_rules(const FinetuneConfig& config);
+std::unique_ptr<RunFolder> open_finetune_folder(const FinetuneConfig& config, const World& world, RunFolder::Access access);
 
 }  // namespace rhea
