@@ -51,7 +51,6 @@ std::unique_ptr<Model> load_teacher_on_host(const DistillConfig& config, const P
   load_weights(*teacher, with_shared_conversions(source, *teacher, world, config.dataset.cache_folder), at::kCPU);
   load_adapter(*teacher, source);
   quantize_as_trained(*teacher, source);
-  set_up_teacher(*teacher, config, source, world.device());
   return teacher;
 }
 
@@ -59,6 +58,8 @@ std::string pinned_teacher(const std::string& name, const DatasetConfig& dataset
   const auto commits = spec_of(dataset).hub_commits;
   return commits.contains(name) ? model_at_commit(name, commits.at(name)) : name;
 }
+
+}  // namespace
 
 void require_same_teacher(const std::string& name, const std::filesystem::path& checkpoint, const std::string& fingerprint) {
   constexpr std::uint64_t kMostBytes = 1024;
@@ -70,8 +71,6 @@ void require_same_teacher(const std::string& name, const std::filesystem::path& 
         name);
   }
 }
-
-}  // namespace
 
 std::string teacher_of_run(const std::string& name, const Description& run) {
   std::string pinned = name.empty() ? name : pinned_teacher(name, run.dataset);
@@ -101,18 +100,14 @@ Pretrained open_teacher(const FinetuneConfig& config, const Tokenizer& tokenizer
   return source;
 }
 
-std::unique_ptr<Model> load_teacher(const DistillConfig& config, const Pretrained& source, at::Device device) {
-  auto teacher = load_for_inference(source, config.training.mixed_precision_param, device, config.training.seq_len);
-  set_up_teacher(*teacher, config, source, device);
-  return teacher;
-}
-
 std::unique_ptr<Model> build_teacher(const FinetunePlan& plan, DistillConfig& config) {
   const World& world = plan.world();
   const bool is_sharded =
       world.size() > plan.mesh().size(kDataParallelReplicate) && shards_frozen_weights(config, world.device());
-  auto teacher =
-      is_sharded ? load_teacher_on_host(config, plan.teacher(), world) : load_teacher(config, plan.teacher(), world.device());
+  auto teacher = is_sharded ? load_teacher_on_host(config, plan.teacher(), world)
+                            : load_for_inference(plan.teacher(), config.training.mixed_precision_param, world.device(),
+                                                 config.training.seq_len);
+  set_up_teacher(*teacher, config, plan.teacher(), world.device());
   require_embeddings(plan.dataset(), plan.tokenizer(), *teacher);
   plan_teacher_memory(*teacher, config);
   if (is_sharded) {
@@ -126,24 +121,13 @@ std::unique_ptr<Model> build_teacher(const FinetunePlan& plan, DistillConfig& co
 }
 
 void plan_teacher_memory(const Model& teacher, FinetuneConfig& config) {
-  config.extra_weight_bytes = teacher_bytes(teacher);
-  config.extra_gathered_bytes = gathered_at_once(teacher, config.extra_weight_bytes);
-}
-
-std::string checked_fingerprint(const Pretrained& teacher, const RunFolder& folder, std::string fingerprint) {
-  if (folder.start().resumes) {
-    require_same_teacher(teacher.name, folder.start().checkpoints.front(), fingerprint);
-  }
-  return fingerprint;
-}
-
-std::int64_t teacher_bytes(const Model& teacher) {
   constexpr std::int64_t kHalf = 2, kLogitBytesPerEntry = 256 * sizeof(float);
   std::int64_t bytes = kLogitBytesPerEntry * teacher.shape().vocab_size;
   for (const Parameter& parameter : teacher.parameters()) {
     bytes += parameter.tensor.is_meta() ? parameter.numel() * kHalf : static_cast<std::int64_t>(parameter.tensor.nbytes());
   }
-  return bytes;
+  config.extra_weight_bytes = bytes;
+  config.extra_gathered_bytes = gathered_at_once(teacher, config.extra_weight_bytes);
 }
 
 Objective distillation_objective(const DistillationConfig& config, Model& teacher) {

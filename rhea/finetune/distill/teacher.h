@@ -7,14 +7,13 @@
 #include "rhea/pretrained/pretrained.h"
 #include "rhea/train/objectives/objective.h"
 
+#include <filesystem>
 #include <memory>
 #include <string>
 
 namespace rhea {
 
-class Checkpointer;
 class FinetunePlan;
-class RunFolder;
 
 inline constexpr const char* kTeacherFingerprintName = "teacher_fingerprint.txt";  // in a checkpoint
 
@@ -25,17 +24,11 @@ std::unique_ptr<Model> build_teacher(const FinetunePlan& plan, DistillConfig& co
 // Opens distill.teacher. Throws UsageError if its vocabulary is not that of `tokenizer`, or if the run would overwrite it.
 Pretrained open_teacher(const FinetuneConfig& config, const Tokenizer& tokenizer, bool needs_weights);
 
-// Loads it in the run's precision.
-std::unique_ptr<Model> load_teacher(const DistillConfig& config, const Pretrained& source, at::Device device);
+// Throws UsageError if the checkpoint was trained with another teacher.
+void require_same_teacher(const std::string& name, const std::filesystem::path& checkpoint, const std::string& fingerprint);
 
-// Returns the teacher's fingerprint. Throws UsageError if the run resumes with another teacher.
-std::string checked_fingerprint(const Pretrained& teacher, const RunFolder& folder, std::string fingerprint);
-
-// Returns the memory of its weights and of a block of its logits, for FinetuneConfig::extra_weight_bytes. Weights that are not
-// loaded count as 16-bit.
-std::int64_t teacher_bytes(const Model& teacher);
-
-// Enters the memory of a teacher that is not sharded yet into the config.
+// Enters the memory of a teacher that is not sharded yet into the config: its weights and a block of its logits. Weights that are
+// not loaded count as 16-bit.
 void plan_teacher_memory(const Model& teacher, FinetuneConfig& config);
 
 // The KL divergence per target token. Its metrics are both directions. The teacher must outlive the objective.

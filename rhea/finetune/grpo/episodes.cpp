@@ -6,6 +6,7 @@
 #include "rhea/finetune/grpo/episodes/episode_player.h"
 #include "rhea/finetune/grpo/episodes/measure_policy.h"
 #include "rhea/finetune/grpo/episodes/sampling_steps.h"
+#include "rhea/finetune/grpo/reward_inputs.h"
 #include "rhea/finetune/grpo/reward_sum.h"
 #include "rhea/finetune/grpo/rollout_steps.h"
 #include "rhea/finetune/plan/finetune_plan.h"
@@ -51,6 +52,16 @@ std::vector<Rollout> merge_groups(std::vector<Rollout> first, std::vector<Rollou
   return merged;
 }
 
+RolloutOptions rollout_options(const GrpoSection& config, const Pretrained& base, const RunContext& run) {
+  return {.max_new_tokens = config.max_new_tokens,
+          .temperature = config.temperature,
+          .end_tokens = base.end_tokens,
+          .engine = {.max_requests = config.rollout_batch_size,
+                     .idle_tokens = run.config.training.seq_len,
+                     .vocab_size = run.tokenizer.vocab_size()},
+          .format = document_scoring(run.config.dataset, run.tokenizer).format};
+}
+
 const GrpoSection& rollouts_of(const FinetuneConfig& config) {
   if (config.rollouts() == nullptr) {
     fail_usage("EpisodeSampler: the plan must be that of a GrpoConfig");
@@ -94,9 +105,12 @@ std::vector<Rollout> EpisodeSampler::play_and_score(Model& model, std::span<cons
   RolloutOptions options = options_;
   options.engine = sampling_engine(*run_, options.engine);
   EpisodePlayer player(model, plan_->tokenizer(), options, environment_.get());
+  const auto lines = table_of_lines(config_->dataset);
   const auto play = [&](std::span<const Rollout> chosen, GroupMembers members) {
     std::vector<Rollout> batch = player.play(chosen, members, seed);
-    show_lines_as_json(*run_, batch);
+    for (Rollout& rollout : batch) {
+      show_lines_as_json(lines.get(), rollout);
+    }
     score_once_per_group(run_->context().layout, *reward_, batch);
     if (options_.max_new_tokens < grpo.longest_completion(config_->training.seq_len)) {
       mask_cut_offs(batch);

@@ -22,22 +22,18 @@ namespace rhea {
 namespace {
 
 // Each rank scores its share of the outcomes.
-at::Tensor rewards_of(const Task& task, std::span<const Outcome> outcomes, RunContext& run, const Reward& reward) {
+void add_rewards(const Task& task, std::span<Outcome> outcomes, RunContext& run, const Reward& reward, bool has_references) {
   ProcessGroup& ranks = *run.layout.ranks;
   std::vector<Rollout> own;
   for (std::int64_t i = ranks.rank(); i < std::ssize(outcomes); i += ranks.size()) {
     own.push_back(rollout_of(task, i, outcomes[i], run.tokenizer, run.config.training.seq_len));
   }
-  score_rollouts(run, own, reward, run.state.loader.position());
+  stop_on_problem(run, problem_of([&] { score_batch(reward, own); }), run.state.loader.position());
   at::Tensor rewards = at::zeros({std::ssize(outcomes)}, at::kDouble);
   for (const Rollout& rollout : own) {
     rewards[rollout.group] = rollout.reward;
   }
   ranks.all_reduce(rewards, ReduceOp::kSum);
-  return rewards;
-}
-
-void add_rewards(std::span<Outcome> outcomes, const at::Tensor& rewards, bool has_references) {
   for (std::int64_t i = 0; i < std::ssize(outcomes); ++i) {
     set_reward(outcomes[i], rewards[i].item<double>(), has_references);
   }
@@ -65,7 +61,7 @@ std::optional<std::vector<Outcome>> score_held_out(Model& model, const Scoring& 
   }
   auto outcomes = scoring.run(model);
   if (outcomes) {
-    add_rewards(*outcomes, rewards_of(scoring.task, *outcomes, run, reward), has_references);
+    add_rewards(scoring.task, *outcomes, run, reward, has_references);
   }
   return outcomes;
 }

@@ -9,7 +9,7 @@ namespace rhea {
 struct RunContext;
 
 // Returns the held-out metric reward. Metrics that compare with the references appear only with `has_references`; throws
-// UsageError if [eval] asks for one without. If the reward function fails, `run` is saved as by score_rollouts(). `run` and
+// UsageError if [eval] asks for one without. If the reward function fails, `run` is saved and Error is thrown. `run` and
 // `reward` must outlive the metric.
 RecipeMetric reward_metric(const EvaluatorConfig& config, const Reward& reward, bool has_references, RunContext& run);
 void check_reward_evaluation(const EvaluatorConfig& config, bool has_references);  // only throws that error

@@ -14,7 +14,6 @@
 #include "rhea/eval/tasks/answers.h"
 #include "rhea/eval/tasks/document_task.h"
 #include "rhea/eval/tasks/task.h"
-#include "rhea/finetune/grpo/episodes/sampling_steps.h"
 #include "rhea/finetune/grpo/reward_sum.h"
 #include "rhea/finetune/plan/finetune_plan.h"
 #include "rhea/pretrained/pretrained.h"
@@ -65,21 +64,6 @@ bool check_references(const Task& task, const Reward& reward, bool warns) {
     }
   }
   return std::ranges::count(references, "") < std::ssize(references);
-}
-
-RolloutOptions rollout_options(const GrpoSection& config, const Pretrained& base, const RunContext& run) {
-  return {.group_size = config.group_size,
-          .max_new_tokens = config.max_new_tokens,
-          .temperature = config.temperature,
-          .end_tokens = base.end_tokens,
-          .engine = {.max_requests = config.rollout_batch_size,
-                     .idle_tokens = run.config.training.seq_len,
-                     .vocab_size = run.tokenizer.vocab_size()},
-          .format = document_scoring(run.config.dataset, run.tokenizer).format};
-}
-
-void score_rollouts(RunContext& run, std::span<Rollout> rollouts, const Reward& reward, const DataPosition& position) {
-  stop_on_problem(run, problem_of([&] { score_batch(reward, rollouts); }), position);
 }
 
 bool check_references(const FinetunePlan& plan, const DataLoaders& loaders, const Reward& reward) {

@@ -15,7 +15,6 @@ class DataLoaders;
 class Episodes;
 class FinetunePlan;
 class HeldOutEvaluator;
-struct Pretrained;
 struct Task;
 
 // Returns whether the validation examples have reference answers. Throws UsageError for one in either loader that the reward
@@ -23,12 +22,6 @@ struct Task;
 bool check_references(const FinetunePlan& plan, const DataLoaders& loaders, const Reward& reward);
 // Does the same for the examples of a task.
 bool check_references(const Task& task, const Reward& reward, bool warns);
-
-// Gives the KV cache the memory that the plan has for activations: the two never exist at once.
-RolloutOptions rollout_options(const GrpoSection& config, const Pretrained& base, const RunContext& run);
-
-// Sets the rewards. If the reward function fails on any rank, saves a checkpoint that resumes at `position`, and throws Error.
-void score_rollouts(RunContext& run, std::span<Rollout> rollouts, const Reward& reward, const DataPosition& position);
 
 // Ends a run that validates by reward.
 void end_run(RunContext& run, HeldOutEvaluator& evaluator);

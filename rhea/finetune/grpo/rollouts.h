@@ -78,7 +78,6 @@ inline bool has_signal(std::span<const Rollout> group) {
 }
 
 struct RolloutOptions {
-  std::int64_t group_size = 8;
   std::int64_t max_new_tokens = 256;
   double temperature = 1;
   std::vector<std::int32_t> end_tokens = {};

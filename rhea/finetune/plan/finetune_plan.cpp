@@ -78,9 +78,12 @@ FinetunePlan::FinetunePlan(const IndexedFinetuneConfig& config, const World& wor
 void FinetunePlan::plan_teacher(bool needs_weights) {
   teacher_ = open_teacher(config(), *tokenizer_, needs_weights);
   if (needs_weights) {
-    checkpoint_files_[kTeacherFingerprintName] =
-        checked_fingerprint(teacher_, *folder_, agreed_hash("teacher", teacher_, world()));
-    folder_->identity().add_input("the teacher's weights", xxh64(checkpoint_files_[kTeacherFingerprintName]));
+    const std::string fingerprint = agreed_hash("teacher", teacher_, world());
+    if (folder_->start().resumes) {
+      require_same_teacher(teacher_.name, folder_->start().checkpoints.front(), fingerprint);
+    }
+    checkpoint_files_[kTeacherFingerprintName] = fingerprint;
+    folder_->identity().add_input("the teacher's weights", xxh64(fingerprint));
   }
 }
 

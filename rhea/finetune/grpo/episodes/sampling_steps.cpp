@@ -10,7 +10,6 @@
 #include "rhea/data/table/response_lines.h"
 #include "rhea/distributed/world.h"
 #include "rhea/eval/table_lines.h"
-#include "rhea/finetune/grpo/reward_inputs.h"
 #include "rhea/finetune/grpo/reward_sum.h"
 #include "rhea/inference/cache_size.h"
 #include "rhea/parallel/exchange.h"
@@ -144,13 +143,6 @@ void score_once_per_group(const Layout& layout, const Reward& reward, std::span<
   layout.tensor->broadcast(rewards, /*root=*/0);
   for (std::size_t i = 0; i < batch.size(); ++i) {
     batch[i].reward = values[i];
-  }
-}
-
-void show_lines_as_json(const RunContext& run, std::span<Rollout> rollouts) {
-  const auto table = table_of_lines(run.config.dataset);
-  for (Rollout& rollout : rollouts) {
-    show_lines_as_json(table.get(), rollout);
   }
 }
 

@@ -21,9 +21,6 @@ std::vector<Rollout> prompts_of_step(const RunContext& run, std::span<const Batc
 // of a tensor-parallel group must do the same, with the options of sampling_engine().
 void with_sampling_model(RunContext& run, const std::function<void(Model&, std::uint64_t seed)>& sample);
 
-// Gives a reward a table's cells as JSON, also where the model writes lines.
-void show_lines_as_json(const RunContext& run, std::span<Rollout> rollouts);
-
 // Returns the message of what `work` throws, or an empty string.
 std::string problem_of(const std::function<void()>& work);
 
