@@ -7,7 +7,7 @@
 #include "rhea/core/process/outcome.h"
 #include "rhea/distributed/world.h"
 #include "rhea/eval/scores/results.h"
-#include "rhea/finetune/selection/few_examples.h"
+#include "rhea/finetune/selection/length_search.h"
 #include "rhea/finetune/selection/reward_floor.h"
 #include "rhea/finetune/selection/selection_files.h"
 #include "rhea/train/checkpointer.h"

@@ -4,9 +4,11 @@
 #include "rhea/config/run_config.h"
 #include "rhea/config/spec/dataset_spec.h"
 #include "rhea/core/log_details.h"
+#include "rhea/core/printable.h"
 #include "rhea/core/shell_word.h"
 #include "rhea/core/storage.h"
 #include "rhea/data/loader/data_loader.h"
+#include "rhea/data/pictures/picture_store.h"
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/distributed/world.h"
 #include "rhea/eval/scores/metric_traits.h"
@@ -14,7 +16,6 @@
 #include "rhea/eval/scores/results.h"
 #include "rhea/eval/verdict/summary.h"
 #include "rhea/eval/verdict/verdict.h"
-#include "rhea/finetune/advice/memorized_rows.h"
 #include "rhea/finetune/advice/next_run.h"
 #include "rhea/finetune/answers.h"
 #include "rhea/train/progress.h"
@@ -26,6 +27,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <span>
 
 namespace rhea {
 namespace {
@@ -85,11 +87,14 @@ double standard_error_of_loss(const Results& results) {
   return loss == nullptr || loss->deviations.size() < 2 ? 0 : loss->standard_error();
 }
 
+double held_out_loss_of(const ModelResults& model) {
+  const Metric* loss = find_metric(model.metrics, "loss");
+  return loss == nullptr ? NAN : loss->value;
+}
+
 // A loss that falls after a spike may still be above the base model's.
 bool has_raised_loss(const Results& results) {
-  const Metric* before = find_metric(results.models().front().metrics, "loss");
-  const Metric* after = find_metric(results.models().back().metrics, "loss");
-  return before != nullptr && after != nullptr && after->value > before->value;
+  return held_out_loss_of(results.models().back()) > held_out_loss_of(results.models().front());
 }
 
 std::string length_advice(const HeldOutScorer& scorer, const Results& results, const std::vector<EvalEntry>& history,
@@ -147,21 +152,36 @@ Finding finding_of_mixture(const HeldOutScorer& scorer, const Results* texts) {
       fmt::format("On all held-out data of the run, with its plain texts, the loss went from {:.3f} to {:.3f}", before, after)};
 }
 
-double held_out_loss_of(const ModelResults& model) {
-  const Metric* loss = find_metric(model.metrics, "loss");
-  return loss == nullptr ? NAN : loss->value;
+// Recognizes rows that say nothing about each other, such as facts: the model reproduces them, and has gained next to nothing on
+// the others. The training loss is that of the last weights.
+bool has_memorized_rows(const HeldOutScorer& scorer, const Results& results) {
+  constexpr double kReproduced = 0.5;
+  constexpr double kUnknown = 1.5;
+  constexpr double kGainOfStyle = 0.8;  // relative: the wording of the responses carries over even between facts
+  const Progress& progress = scorer.parts().state.progress;
+  const bool learns_replies = scorer.trains_on_loss() && scorer.task()->kind == TaskKind::kGeneration;
+  if (!learns_replies || !holds_out_examples(scorer.training().validation) || scorer.latest().step != progress.step) {
+    return false;
+  }
+  const double held_out = held_out_loss_of(results.models().back());
+  return progress.loss < kReproduced && held_out > kUnknown &&
+         held_out > kGainOfStyle * held_out_loss_of(results.models().front());
 }
 
-// The training loss is that of the last weights.
-bool has_memorized_rows(const HeldOutScorer& scorer, const Results& results) {
-  const Progress& progress = scorer.parts().state.progress;
-  const TrainConfig& config = scorer.training();
-  const bool learns_replies = scorer.trains_on_loss() && scorer.task()->kind == TaskKind::kGeneration;
-  const FinalLosses losses{.training = progress.loss,
-                           .held_out = held_out_loss_of(results.models().back()),
-                           .held_out_of_base = held_out_loss_of(results.models().front())};
-  return learns_replies && holds_out_examples(config.validation) && scorer.latest().step == progress.step &&
-         losses.show_memorization();
+std::vector<std::string> advice_on_facts(std::span<const Outcome> held_out) {
+  constexpr std::size_t kNamedRows = 6;
+  constexpr std::size_t kShownCharacters = 36;
+  std::vector<std::string> prompts;
+  for (const Outcome& outcome : held_out.first(std::min(kNamedRows, held_out.size()))) {
+    prompts.push_back(fmt::format("{:?}", elide_middle(with_picture_names(outcome.question), kShownCharacters)));
+  }
+  if (held_out.size() > kNamedRows) {
+    prompts.push_back(fmt::format("and {} more in the report", held_out.size() - kNamedRows));
+  }
+  return {
+      "It memorized its rows, which did not help on the others. If they are facts, train on all, or better, put the facts into "
+      "the prompt.",
+      fmt::format("It never saw {}.", fmt::join(prompts, ", "))};
 }
 
 // The length search ends such a run before it has memorized anything.

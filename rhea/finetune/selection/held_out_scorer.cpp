@@ -12,7 +12,7 @@
 #include "rhea/eval/scores/metric_traits.h"
 #include "rhea/eval/scores/structured_scores.h"
 #include "rhea/eval/table_decoding.h"
-#include "rhea/finetune/selection/few_examples.h"
+#include "rhea/finetune/selection/length_search.h"
 #include "rhea/finetune/selection/selection_files.h"
 #include "rhea/inference/cache_size.h"
 #include "rhea/parallel/lockstep.h"

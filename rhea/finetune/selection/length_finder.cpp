@@ -16,7 +16,7 @@
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/data/loader/split.h"
 #include "rhea/eval/tasks/chat_documents.h"
-#include "rhea/finetune/selection/few_examples.h"
+#include "rhea/finetune/selection/length_search.h"
 #include "rhea/train/builders/dataset.h"
 #include "rhea/train/run_log.h"
 #include "rhea/train/training_state.h"

@@ -9,7 +9,6 @@
 #include "rhea/finetune/selection/length_search.h"
 
 #include "rhea/eval/scores/statistics.h"
-#include "rhea/finetune/selection/few_examples.h"
 #include "rhea/train/validate.h"
 
 #include <algorithm>
