@@ -126,7 +126,8 @@ std::string layer_against_targets(const Model& model, const LoraConfig& lora) {
     }
   }
   for (const auto& layer : moe_linears(model)) {
-    const std::int64_t asked = expert_lora_rank(model, *layer, {.rank = lora.rank, .targets = lora.targets}, lora.expert_rank);
+    const std::int64_t asked =
+        expert_lora_rank(model, *layer, {.rank = lora.rank, .targets = lora.targets, .expert_rank = lora.expert_rank});
     const std::int64_t rank = rank_of_adapter(model, *layer);
     if (layer->is_stack() && (lora.expert_rank > 0 ? asked != rank : (asked > 0) != (rank > 0))) {
       return layer->name;

@@ -379,6 +379,11 @@ bool has_swapped_stacks(const JsonView& config, const Model& model) {
   return config.string("peft_version", "").starts_with("0.18.") && std::ranges::none_of(moe_linears(model), has_biases);
 }
 
+bool is_adapter_folder(const fs::path& folder) {
+  std::error_code ignored;
+  return fs::exists(folder / kConfigName, ignored);
+}
+
 void require_replaceable(const fs::path& folder) {
   if (fs::exists(folder) && !is_adapter_folder(folder) && !(fs::is_directory(folder) && fs::is_empty(folder))) {
     fail_usage("{}: there is something else already; name another folder for the adapter", folder.string());
@@ -386,11 +391,6 @@ void require_replaceable(const fs::path& folder) {
 }
 
 }  // namespace
-
-bool is_adapter_folder(const fs::path& folder) {
-  std::error_code ignored;
-  return fs::exists(folder / kConfigName, ignored);
-}
 
 void load_adapter(Model& model, const fs::path& folder, const ModuleNames& names, const ModuleTest& is_unused) {
   const JsonFile file(folder / kConfigName);

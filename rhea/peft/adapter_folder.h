@@ -23,9 +23,6 @@ struct AdapterConfig {
   bool needs_merging = false;           // PEFT would compute another model, so it gets a peft_type that it rejects
 };
 
-// Whether the folder is an adapter's.
-bool is_adapter_folder(const std::filesystem::path& folder);
-
 using ModuleTest = std::function<bool(std::string_view module)>;
 
 // Attaches the adapter to its base model, which has its weights already and is frozen. `names` are those of transformers. Throws

@@ -125,12 +125,12 @@ std::shared_ptr<const ops::LowRank> new_adapter(Model& model, const std::string&
   return std::make_shared<const ops::LowRank>(ops::LowRank{.down = down, .up = up, .scale = scale});
 }
 
-void add_expert_lora(Model& model, const LoraOptions& options, std::int64_t expert_rank, std::uint64_t seed) {
-  if (expert_rank > 0 && moe_linears(model).empty()) {
+void add_expert_lora(Model& model, const LoraOptions& options, std::uint64_t seed) {
+  if (options.expert_rank > 0 && moe_linears(model).empty()) {
     fail_usage("adapter.expert_rank would have no effect: this model has no experts");
   }
   for (const auto& layer : moe_linears(model)) {
-    if (const std::int64_t rank = expert_lora_rank(model, *layer, options, expert_rank); rank > 0) {
+    if (const std::int64_t rank = expert_lora_rank(model, *layer, options); rank > 0) {
       if (options.use_dora) {
         fail_usage("DoRA cannot be used with adapters on experts: use adapter.kind=lora");
       }
@@ -177,10 +177,6 @@ at::Tensor attach_magnitude(Model& model, Linear& linear) {
 }
 
 void add_lora(Model& model, const LoraOptions& options, std::uint64_t seed) {
-  add_lora(model, options, /*expert_rank=*/0, seed);
-}
-
-void add_lora(Model& model, const LoraOptions& options, std::int64_t expert_rank, std::uint64_t seed) {
   check(model, options);
   freeze(model);
   for (Linear& linear : model.linears()) {
@@ -192,7 +188,7 @@ void add_lora(Model& model, const LoraOptions& options, std::int64_t expert_rank
       attach_magnitude(model, linear);
     }
   }
-  add_expert_lora(model, options, expert_rank, seed);
+  add_expert_lora(model, options, seed);
 }
 
 at::Tensor merged_weight(const Linear& linear) {

@@ -20,9 +20,12 @@ struct LoraOptions {
   std::int64_t rank = 16;
   double alpha = 32;  // the addition is scaled by alpha / rank, or with rank_stabilized by alpha / sqrt(rank)
   bool rank_stabilized = false;
-  // Layers by the end of their names ("wq"), or "experts", which get rank / top_k. Empty: all linear layers but the head.
+  // Layers by the end of their names ("wq"), or "experts". Empty: all linear layers but the head.
   std::vector<std::string> targets = {};
   bool use_dora = false;  // DoRA (Liu et al. 2024): also trains "<layer>.lora_magnitude" [out], the norms of the weight's rows
+  // 0: rank / top_k. Any other also adapts all experts if the targets name none. They get the scale of the other layers: with the
+  // same alpha instead, their lower rank would make them unstable at the usual learning rate.
+  std::int64_t expert_rank = 0;
 };
 
 // Freezes the model and adds the parameters "<layer>.lora_A" [rank, in], drawn by (seed, name), and "<layer>.lora_B" [out, rank],

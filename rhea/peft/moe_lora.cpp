@@ -16,16 +16,16 @@ bool is_expert_target(const MoeLinear& layer, const std::string& target) {
   return layer.is_stack() && (target == "experts" || target == matrix || target == "mlp." + matrix);
 }
 
-std::int64_t expert_lora_rank(const Model& model, const MoeLinear& layer, const LoraOptions& options, std::int64_t expert_rank) {
+std::int64_t expert_lora_rank(const Model& model, const MoeLinear& layer, const LoraOptions& options) {
   const auto is_named = [&options](const MoeLinear& one) {
     return std::ranges::any_of(options.targets, [&one](const std::string& target) { return is_expert_target(one, target); });
   };
   if (is_named(layer)) {
     const std::int64_t top_k = dynamic_cast<const Decoder&>(model).args().moe.top_k;
-    return expert_rank > 0 ? expert_rank : std::max<std::int64_t>(1, options.rank / top_k);
+    return options.expert_rank > 0 ? options.expert_rank : std::max<std::int64_t>(1, options.rank / top_k);
   }
   const bool names_others = std::ranges::any_of(moe_linears(model), [&](const auto& other) { return is_named(*other); });
-  return layer.is_stack() && !names_others ? expert_rank : 0;
+  return layer.is_stack() && !names_others ? options.expert_rank : 0;
 }
 
 at::Tensor merged_expert(const MoeLinear& layer, const Parameter& part, std::int64_t expert, at::ScalarType dtype) {

@@ -14,13 +14,8 @@ namespace rhea {
 // frozen.
 bool is_expert_target(const MoeLinear& layer, const std::string& target);
 
-// Returns the rank of a layer's new adapter, or 0 if it gets none. An `expert_rank` of 0 stands for rank / top_k on
-// the experts that the targets name. Any other also adapts all experts if the targets name none.
-std::int64_t expert_lora_rank(const Model& model, const MoeLinear& layer, const LoraOptions& options, std::int64_t expert_rank);
-
-// Add_lora() with a rank for the experts. They get the scale of the other layers. With the same alpha instead,
-// their lower rank would make them unstable at the usual learning rate.
-void add_lora(Model& model, const LoraOptions& options, std::int64_t expert_rank, std::uint64_t seed);
+// Returns the rank of a layer's new adapter, or 0 if it gets none.
+std::int64_t expert_lora_rank(const Model& model, const MoeLinear& layer, const LoraOptions& options);
 
 // As attach_lora() of a Linear.
 void attach_lora(Model& model, MoeLinear& layer, std::int64_t rank, double scale, std::optional<std::uint64_t> seed);

@@ -216,8 +216,9 @@ void add_configured_lora(Model& model, const LoraConfig& lora, std::uint64_t see
             .alpha = lora.alpha,
             .rank_stabilized = lora.rank_stabilized,
             .targets = lora.targets,
-            .use_dora = lora.kind == "dora"},
-           lora.expert_rank, seed);
+            .use_dora = lora.kind == "dora",
+            .expert_rank = lora.expert_rank},
+           seed);
 }
 
 void load_checkpoint_adapter(Model& model, const fs::path& checkpoint, bool verifies_base) {

@@ -31,7 +31,7 @@ std::int64_t adapter_parameters(const LoraConfig& adapter, const Model& model) {
   }
   for (const auto& layer : moe_linears(model)) {
     const std::int64_t rank =
-        expert_lora_rank(model, *layer, {.rank = adapter.rank, .targets = adapter.targets}, adapter.expert_rank);
+        expert_lora_rank(model, *layer, {.rank = adapter.rank, .targets = adapter.targets, .expert_rank = adapter.expert_rank});
     count += layer->experts() * rank * (layer->in() + layer->out());
   }
   return count;
