@@ -32,6 +32,7 @@
 #include "rhea/train/checkpointer.h"
 #include "rhea/train/checks/plain_architecture.h"
 #include "rhea/train/memory/packed_weights.h"
+#include "rhea/train/pretraining/best_module.h"
 #include "rhea/train/progress.h"
 #include "rhea/train/run/identity.h"
 #include "rhea/train/run_log.h"

@@ -2,7 +2,9 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
+#include "rhea/data/table/response_lines.h"
 #include "rhea/distributed/world.h"
+#include "rhea/eval/tasks/answers.h"
 #include "rhea/finetune/grpo/episodes/episode_player.h"
 #include "rhea/finetune/grpo/episodes/measure_policy.h"
 #include "rhea/finetune/grpo/episodes/sampling_steps.h"

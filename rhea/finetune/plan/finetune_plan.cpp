@@ -7,7 +7,6 @@
 #include "rhea/core/files.h"
 #include "rhea/core/hash.h"
 #include "rhea/core/storage.h"
-#include "rhea/core/unfinished_status.h"
 #include "rhea/finetune/base_model.h"
 #include "rhea/finetune/distill/teacher.h"
 #include "rhea/finetune/grpo/reward_sum.h"
@@ -16,7 +15,6 @@
 #include "rhea/finetune/replay/replay_plan.h"
 #include "rhea/train/checks/same_job.h"
 #include "rhea/train/plan/dry_run.h"
-#include "rhea/train/pretraining/best_module.h"
 #include "rhea/train/run/first_rank.h"
 
 #include <algorithm>

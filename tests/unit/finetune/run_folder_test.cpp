@@ -3,7 +3,6 @@
 #include "rhea/eval/confidence/confidence.h"
 #include "rhea/finetune/plan/finetune_plan.h"
 #include "rhea/finetune/prepare_model.h"
-#include "rhea/finetune/results.h"
 #include "rhea/finetune/selection/held_out_evaluator.h"
 #include "rhea/finetune/tuned_defaults.h"
 #include "rhea/serve/predict/prediction_file.h"
