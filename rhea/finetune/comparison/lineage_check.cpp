@@ -64,11 +64,6 @@ void add_copies_of_round(const DescribedModel& round, const ComparedModel& tuned
   add_near_copies(sample_as_trained(*data, record.value_or(TrainedExamples())), tuned, details);
 }
 
-void check_data_of(const ComparedModel& ancestor, const ComparedModel& tuned, ResultDetails& details) {
-  attempt_check(details, "The overlap with the training data of " + ancestor.name,
-                [&] { add_copies_of_round(ancestor.model, tuned, details); });
-}
-
 // What the baseline has seen too makes no gain, so a failure is no doubt. It still inflates both scores.
 void check_shared_data(const ComparedModel& round, const ComparedModel& tuned, ResultDetails& details) {
   failure_of([&] { add_copies_of_round(round.model, tuned, details); });
@@ -138,7 +133,8 @@ void check_lineage(const ComparedModel& tuned, const ComparedModel& baseline, Mo
       }
       return;
     }
-    check_data_of(*ancestor, tuned, details);
+    attempt_check(details, "The overlap with the training data of " + ancestor->name,
+                  [&] { add_copies_of_round(ancestor->model, tuned, details); });
     round = std::move(*ancestor);
   }
   fail("its earlier rounds name each other as their base");

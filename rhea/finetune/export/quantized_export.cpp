@@ -3,6 +3,7 @@
 #include "rhea/checkpoint/spill.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
+#include "rhea/core/lower_case.h"
 #include "rhea/core/shell_word.h"
 #include "rhea/eval/scores/task_progress.h"
 #include "rhea/finetune/export/calibration_data.h"
@@ -91,8 +92,7 @@ std::string remedy_for(GgmlType type, Rounding rounding) {
   if (rounding == Rounding::kNearest) {
     return "Calibrate it (leave out --calibration none, or name a file), or use --type Q8_0";
   }
-  std::string setting(gguf_file_type(type).name);
-  std::ranges::transform(setting, setting.begin(), [](unsigned char c) { return std::tolower(c); });
+  const std::string setting = lower_case(std::string(gguf_file_type(type).name));
   return fmt::format("Use --type Q8_0, or train for this type: repeat the fine-tuning command with model.qat={}", setting);
 }
 

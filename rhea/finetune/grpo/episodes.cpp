@@ -54,6 +54,7 @@ std::vector<Rollout> merge_groups(std::vector<Rollout> first, std::vector<Rollou
   return merged;
 }
 
+// The KV cache gets the memory that the plan has for activations: the two never exist at once.
 RolloutOptions rollout_options(const GrpoSection& config, const Pretrained& base, const RunContext& run) {
   return {.max_new_tokens = config.max_new_tokens,
           .temperature = config.temperature,

@@ -100,8 +100,8 @@ ExampleLengths measure_examples(const FinetuneConfig& config) {
   apply_image_tokens(config, header);
   const auto tokenizer = build_tokenizer(config.tokenizer, header.tokenizer);
   const auto format = build_format(dataset, *tokenizer);
-  const bool packs_chats_whole = dataset.packing == "greedy" && dataset.shuffle && room == 0;
-  const bool shares_sequence = dataset.format.starts_with("preference") || packs_chats_whole;  // the samples of a record
+  // A pair shares a sequence. So do the examples of a chat, which the loader keeps together when it shuffles.
+  const bool shares_sequence = dataset.format.starts_with("preference") || (dataset.packing == "greedy" && dataset.shuffle);
   const auto tokens_of = [&](const JsonView& record) {
     const std::vector<Sample> samples = format->read_samples(record).samples;
     std::int64_t tokens = 0;
@@ -147,10 +147,10 @@ std::int64_t longest_that_fits(FinetuneConfig& config, std::int64_t wanted, cons
 }
 
 // The plan reports what is wrong with the data or the model, with advice.
-template <class Read>
-std::invoke_result_t<Read> nothing_on_error(const Read& read) {
+template <class Read, class Argument>
+std::invoke_result_t<Read, Argument> nothing_on_error(Read read, const Argument& argument) {
   try {
-    return read();
+    return read(argument);
   } catch (const InputError&) {
     return {};
   }
@@ -178,14 +178,12 @@ RunPlace place_of_this_process(const TrainConfig& config) {
 }
 
 LengthFacts length_facts(FinetuneConfig& config, const RunPlace* place) {
-  const auto measure = [&config] { return measure_examples(config); };
   const auto fit = [&config, place](std::int64_t wanted) {
     return longest_that_fits(config, wanted, place != nullptr ? *place : place_of_this_process(config));
   };
-  const auto context = [&config] { return context_of_model(config); };
-  return {.measure = [measure] { return nothing_on_error(measure); },
-          .longest_that_fits = [fit](std::int64_t wanted) { return nothing_on_error([&] { return fit(wanted); }); },
-          .context = [context] { return nothing_on_error(context); },
+  return {.measure = [&config] { return nothing_on_error(measure_examples, config); },
+          .longest_that_fits = [fit](std::int64_t wanted) { return nothing_on_error(fit, wanted); },
+          .context = [&config] { return nothing_on_error(context_of_model, config); },
           .ranks = place != nullptr ? place->ranks : launched_ranks()};
 }
 
