@@ -57,7 +57,6 @@ def test_the_directory_of_a_reward_must_exist():
     reward = ["grpo.rewards=program", "grpo.reward_command=false", "grpo.reward_directory=gone", "job.dump_folder=run"]
     refusal = rhea("grpo", "base", "a.jsonl", *reward, check=False)
     require_error(refusal, "is not a directory")
-    assert "starts in the current one" not in refusal.stderr
 
 
 def test_a_resume_does_not_take_the_reward_of_another_directory():
@@ -69,6 +68,7 @@ def test_a_resume_does_not_take_the_reward_of_another_directory():
     rhea("grpo", "base", "a.jsonl", *reward, *brief, "job.dump_folder=run")
     Path("rewards").rename("moved")
     require_error(rhea("resume", "run", "training.steps=2", check=False), "is not a directory")
+    require_error(rhea("eval", "run", "a.jsonl", "eval.reward=true", check=False), "which is not a directory")
     rhea("resume", "run", "training.steps=2", "grpo.reward_directory=moved")
     assert not Path("started").exists()
 

@@ -5,6 +5,7 @@
 #include "rhea/core/log.h"
 #include "rhea/core/printable.h"
 #include "rhea/core/process/spawn.h"
+#include "rhea/core/shell_word.h"
 #include "rhea/core/stop_signal.h"
 
 #include <fcntl.h>
@@ -39,19 +40,6 @@ Pipe open_pipe() {
   return {.reader = Descriptor(ends[0]), .writer = Descriptor(ends[1])};
 }
 
-// A run may be evaluated on a machine without that directory. Training stops earlier.
-std::string in_directory(const std::string& directory, const std::string& command) {
-  if (!std::filesystem::is_directory(directory)) {
-    log_warning("grpo.reward_directory = {} is not a directory, so grpo.reward_command starts in the current one", directory);
-    return command;
-  }
-  std::string quoted;
-  for (const char c : directory) {
-    quoted += c == '\'' ? std::string(R"('\'')") : std::string(1, c);
-  }
-  return fmt::format("CDPATH= cd -- '{}' || exit\n{}", quoted, command);
-}
-
 std::string request_members(const Rollout& rollout, bool is_final) {
   std::string members = rollout_json_members(rollout);
   if (rollout.episode > 0) {
@@ -67,8 +55,8 @@ RewardProgram::RewardProgram(const std::string& command, double timeout_seconds,
   survive_broken_connections();
   Pipe requests = open_pipe(), answers = open_pipe();
   // A scheduler sends its warning to every process of a job.
-  process_ = spawn_process({"/bin/sh", "-c", "trap '' USR1; " + in_directory(directory, command)}, requests.reader,
-                           answers.writer, /*group=*/0);
+  const std::string script = fmt::format("trap '' USR1; CDPATH= cd -- {} || exit\n{}", shell_word(directory), command);
+  process_ = spawn_process({"/bin/sh", "-c", script}, requests.reader, answers.writer, /*group=*/0);
   Pipe lifeline = open_pipe();
   watchdog_ = spawn_process({"/bin/sh", "-c", "trap '' HUP INT TERM USR1; read -r line; kill -s KILL 0"}, lifeline.reader,
                             lifeline.reader, process_);

@@ -56,7 +56,7 @@ std::string text_of_script(const std::filesystem::path& path) {
 
 std::uint64_t hash_of_scripts(const GrpoSection& config) {
   constexpr std::size_t kLongestName = 255;  // a longer word is a program's text, as after -c
-  const std::filesystem::path folder = std::filesystem::is_directory(config.reward_directory) ? config.reward_directory : ".";
+  const std::filesystem::path folder = config.reward_directory;
   std::string text;
   bool is_module = false;
   for (std::string word : words_of_command(config.reward_command)) {

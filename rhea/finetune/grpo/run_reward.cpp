@@ -91,6 +91,13 @@ std::optional<Reward> find_run_reward(const EvalConfig& config, const Task& task
     log_info("{} is not scored by its reward, because {}. To apply it, add eval.reward=true", run.model, reason);
     return std::nullopt;
   }
+  // Another directory may have another script of the same name.
+  if (!grpo.reward_command.empty() && !std::filesystem::is_directory(grpo.reward_directory)) {
+    fail_usage(
+        "the reward program of {} starts in {}, which is not a directory. To run it from here, give its command as "
+        "eval.reward_command",
+        run.model, grpo.reward_directory);
+  }
   Reward reward = with_episodes_of(run, build_reward(grpo));
   try {
     check_references(task, reward, /*warns=*/true);
