@@ -62,11 +62,20 @@ void log_trained_tokens(const std::set<std::int32_t>& ids, const Tokenizer& toke
   }
 }
 
-void warn_of_tokens_outside_adapter(const Pretrained& base, UsedTokens used, const Tokenizer& tokenizer) {
+// An untrained stop token is nearly equal to all other unused ones, which would be sampled in its place.
+void check_tokens_outside_adapter(const Pretrained& base, UsedTokens used, const Tokenizer& tokenizer) {
   for (const std::int32_t id : tokens_of_adapter(base.adapter)) {
     used.all.erase(id);
   }
-  if (const auto ids = find_untrained(base, *build_model(base), used); !ids.empty() && log_rank() == 0) {
+  const std::set<std::int32_t> ids = find_untrained(base, *build_model(base), used);
+  const auto ends_responses = [&](std::int32_t id) { return ids.contains(id) && used.targets.contains(id); };
+  if (const auto stop = std::ranges::find_if(base.end_tokens, ends_responses); stop != base.end_tokens.end()) {
+    fail_usage(
+        "the model would not learn to stop: the embedding of {} is untrained, and the adapter of model.path keeps its own "
+        "tokens. Merge it first with rhea export",
+        printable(tokenizer.token(*stop)));
+  }
+  if (!ids.empty() && log_rank() == 0) {
     warn_about("training",
                "the embeddings of {} stay untrained, because the adapter of model.path keeps its own tokens. To train them, "
                "merge it first with rhea export",
@@ -104,7 +113,7 @@ std::vector<std::int32_t> choose_trained_tokens(const FinetuneConfig& config, co
           "adapter.train_tokens: model.path already has an adapter, which keeps its own tokens. Merge it first with rhea export");
     }
     if (is("auto") && base.weights && !config.adapter.is_none()) {
-      warn_of_tokens_outside_adapter(base, used, tokenizer);
+      check_tokens_outside_adapter(base, used, tokenizer);
     }
     return {};
   }

@@ -11,7 +11,7 @@ from tokenizers import Tokenizer
 from transformers import LlamaForCausalLM
 
 from program import losses, require, rhea
-from tiny_base import exported, finetune, prepare, warnings_of, write_chats
+from tiny_base import exported, finetune, prepare, require_error, write_chats
 
 
 def a_base_model_learns_to_stop(folder):
@@ -61,8 +61,11 @@ def test_special_tokens_in_plain_text_are_trained(tmp_path: pathlib.Path) -> Non
     finetune(root, f"dataset.path={texts}", "validation.enable=false")
     assert trained_ids(root) == [3]
     write_chats(root / "chats.jsonl", question="{}<|unused_0|>")
-    child = finetune(root, f"model.path={root}/run", f"job.dump_folder={root}/child")
-    assert warnings_of(child, "of <|im_start|>, <|im_end|> stay untrained")
+    child = finetune(root, f"model.path={root}/run", f"job.dump_folder={root}/child", check=False)
+    require_error(child, "would not learn to stop: the embedding of <|im_end|> is untrained")
+    rhea("export", root / "run", root / "merged")
+    finetune(root, f"model.path={root}/merged", f"job.dump_folder={root}/new")
+    assert "trainable_token_indices" in (root / "new/adapter/adapter_config.json").read_text()
 
 
 def test_a_random_row_among_trained_ones_is_trained(tmp_path: pathlib.Path) -> None:
