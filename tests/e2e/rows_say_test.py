@@ -45,6 +45,13 @@ def test_copies_of_training_text_are_not_scored():
     rhea("eval", "run", "eval.output=again")
 
 
+def test_copies_leave_a_set_that_is_checked_in_parts():
+    other = write_texts("other.jsonl", [text(0), text(1), *map(str, range(50_000))])
+    data = write_texts("train.jsonl", map(text, range(10)))
+    result = train(f"dataset.path={data}", f"validation.path={other}", "validation.steps=1", "eval.enable=false")
+    assert warnings_of(result, "2 of 50,002 validation examples are near or exact duplicates of training examples, so they are")
+
+
 def test_a_set_of_only_copies_is_scored_with_a_warning():
     result = validate_on([text(0), text(1)])
     assert warnings_of(result, "2 of 2 validation examples are near or exact duplicates of training examples, so the validation")

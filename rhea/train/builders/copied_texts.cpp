@@ -13,6 +13,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <iterator>
 #include <map>
 #include <ranges>
 
@@ -47,9 +48,10 @@ void visit_documents_of_splits(std::span<const CorpusSplit> splits, const auto& 
   }
 }
 
-// Checks one validation document in `stride`. Returns the document_hash() of each that is a copy, or has a text that is.
+// Checks every `stride`-th validation document from `first` on. Returns the document_hash() of each that is a copy, or has a text
+// that is.
 std::vector<std::int64_t> hashes_of_copies(std::span<const CorpusSplit> training, std::span<const CorpusSplit> validation,
-                                           const TokenTexts& texts, std::int64_t stride) {
+                                           const TokenTexts& texts, std::int64_t first, std::int64_t stride) {
   std::vector<std::int64_t> hashes;    // of each checked document
   std::vector<std::size_t> documents;  // of each text, among those
   const auto trained = [&](const auto& use) {
@@ -59,7 +61,7 @@ std::vector<std::int64_t> hashes_of_copies(std::span<const CorpusSplit> training
   const auto scored = [&](const auto& use) {
     std::int64_t seen = 0;
     visit_documents_of_splits(validation, [&](const TokenCorpus& corpus, std::int64_t document) {
-      if (seen++ % stride != 0) {
+      if (seen++ % stride != first) {
         return;
       }
       spell_document(corpus, document, texts, [&](const std::string& text) {
@@ -97,21 +99,29 @@ void leave_out_copies(HeldOutSet& validation, std::set<std::uint64_t> copies, st
   validation = std::move(rest);
 }
 
-// Reads the training texts once, and caches the result.
+// Reads the training texts once for each part of the validation set, and caches the result.
 void leave_out_near_copies(HeldOutSet& validation, std::span<const CorpusSplit> training, const Tokenizer& tokenizer) {
-  constexpr std::int64_t kMostChecked = 50'000;  // which bounds the memory
+  constexpr std::int64_t kMostChecked = 50'000;  // at once, which bounds the memory
   const std::vector<CorpusSplit> validated = splits_of_corpora(validation.corpora, validation.options);
   const std::int64_t documents = validation.num_examples();
   const std::int64_t stride = 1 + ((documents - 1) / kMostChecked);
   const IndexCache cache = IndexCache::of_all(training, &CorpusSplit::index_cache)
                                .with(std::to_string(tokenizer.hash()))
                                .with(IndexCache::of_all(validated, &CorpusSplit::index_cache));
-  const IndexArray found =
-      cache.array("copied", [&] { return hashes_of_copies(training, validated, TokenTexts(tokenizer), stride); });
+  const auto check_all = [&] {
+    const TokenTexts texts(tokenizer);
+    std::vector<std::int64_t> hashes;
+    for (std::int64_t first = 0; first < stride; ++first) {
+      std::ranges::copy(hashes_of_copies(training, validated, texts, first, stride), std::back_inserter(hashes));
+    }
+    return hashes;
+  };
+  // For a larger set, a cached "copied" holds only a sample.
+  const IndexArray found = cache.array(stride == 1 ? "copied" : "allcopied", check_all);
   if (found.size() == 0) {
     return;
   }
-  if (stride == 1 && found.size() < documents) {
+  if (found.size() < documents) {
     std::set<std::uint64_t> copies;
     for (std::int64_t i = 0; i < found.size(); ++i) {
       copies.insert(static_cast<std::uint64_t>(found[i]));
@@ -119,9 +129,9 @@ void leave_out_near_copies(HeldOutSet& validation, std::span<const CorpusSplit> 
     leave_out_copies(validation, std::move(copies), "near or exact duplicates");
   } else if (log_rank() == 0) {
     log_warning(
-        "{} of {} {}validation examples are near or exact duplicates of training examples, so the validation loss is too "
+        "{0} of {0} validation examples are near or exact duplicates of training examples, so the validation loss is too "
         "optimistic",
-        with_thousands(found.size()), with_thousands(1 + ((documents - 1) / stride)), stride > 1 ? "sampled " : "");
+        with_thousands(documents));
   }
 }
 

@@ -7,8 +7,8 @@
 namespace rhea {
 
 // Returns the set without them, and warns of their number. Plain text follows the rules of tokenizers/overlap/near_copies.h, and
-// texts among chats count only as exact duplicates. A set that has no others, or of which only a sample can be checked, stays
-// whole. Also warns of examples whose prompt is trained on. All ranks get the same set.
+// texts among chats count only as exact duplicates. A set that has no others stays whole. Also warns of examples whose prompt is
+// trained on. All ranks get the same set.
 HeldOutSet without_copied_texts(HeldOutSet validation, const DatasetConfig& config, const Dataset& dataset,
                                 const Tokenizer& tokenizer);
 
