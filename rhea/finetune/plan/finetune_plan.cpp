@@ -7,18 +7,14 @@
 #include "rhea/core/files.h"
 #include "rhea/core/hash.h"
 #include "rhea/core/storage.h"
-#include "rhea/core/unfinished_status.h"
 #include "rhea/finetune/base_model.h"
 #include "rhea/finetune/distill/teacher.h"
 #include "rhea/finetune/grpo/reward_sum.h"
 #include "rhea/finetune/pictures/picture_plan.h"
 #include "rhea/finetune/plan/folder_rules.h"
-#include "rhea/finetune/prepare_model.h"
 #include "rhea/finetune/replay/replay_plan.h"
-#include "rhea/finetune/results.h"
 #include "rhea/train/checks/same_job.h"
 #include "rhea/train/plan/dry_run.h"
-#include "rhea/train/pretraining/best_module.h"
 #include "rhea/train/run/first_rank.h"
 
 #include <algorithm>
@@ -43,7 +39,7 @@ FinetunePlan::FinetunePlan(const FinetuneConfig& config, const World& world, con
     fail_usage("FinetunePlan: with an IndexedFinetuneConfig, pass the number of examples and their hash too");
   }
   const RunFolder::Access access = dry_run != nullptr ? dry_run->access : RunFolder::Access::kWrite;
-  folder_ = std::make_unique<RunFolder>(config, world, same_adapter_rule(config), result_rules(config), access);
+  folder_ = open_finetune_folder(config, world, access);
   if (const GrpoSection* grpo = config.rollouts()) {
     folder_->identity().set(RunIdentity::Part::kReward, hash_of_scripts(*grpo));
   }
@@ -68,7 +64,7 @@ FinetunePlan::FinetunePlan(const IndexedFinetuneConfig& config, const World& wor
                            std::uint64_t content_hash)
     : TrainingPlan(config, world, /*dry_run=*/nullptr) {
   check_plan(config);
-  folder_ = std::make_unique<RunFolder>(config, world, same_adapter_rule(config), result_rules(config));
+  folder_ = open_finetune_folder(config, world, RunFolder::Access::kWrite);
   base_ = open_base_model(config, *folder_);
   check_model(*build_model(base_, config.training.seq_len));
   tokenizer_ = build_tokenizer(config.tokenizer, base_.tokenizer);
@@ -80,9 +76,12 @@ FinetunePlan::FinetunePlan(const IndexedFinetuneConfig& config, const World& wor
 void FinetunePlan::plan_teacher(bool needs_weights) {
   teacher_ = open_teacher(config(), *tokenizer_, needs_weights);
   if (needs_weights) {
-    checkpoint_files_[kTeacherFingerprintName] =
-        checked_fingerprint(teacher_, *folder_, agreed_hash("teacher", teacher_, world()));
-    folder_->identity().add_input("the teacher's weights", xxh64(checkpoint_files_[kTeacherFingerprintName]));
+    const std::string fingerprint = agreed_hash("teacher", teacher_, world());
+    if (folder_->start().resumes) {
+      require_same_teacher(teacher_.name, folder_->start().checkpoints.front(), fingerprint);
+    }
+    checkpoint_files_[kTeacherFingerprintName] = fingerprint;
+    folder_->identity().add_input("the teacher's weights", xxh64(fingerprint));
   }
 }
 
@@ -107,24 +106,12 @@ void FinetunePlan::plan_examples(const Model& shapes) {
   replay_ = plan_replay(*this);
 }
 
-TrainableModel build_model(const FinetunePlan& plan) {
-  auto model = build_model(plan.base(), plan.config().training.seq_len);
-  PreparedModel prepared = prepare_model(*model, plan.config(), plan.world(), plan.mesh(), plan.base(), plan.provenance());
-  return {std::move(model), std::move(prepared)};
-}
-
-TrainableModel build_model(const FinetunePlan& plan, const ParallelGroups& groups) {
-  auto model = build_model(plan.base(), plan.config().training.seq_len);
-  PreparedModel prepared = prepare_model(*model, plan.config(), plan.world(), groups, plan.base(), plan.provenance());
-  return {std::move(model), std::move(prepared)};
-}
-
 FinetuneParts finetune_parts(RunContext& run) {
   return {run.world, run.layout, run.tokenizer, run.state, run.validation, run.checkpointer, run.log};
 }
 
 HeldOutEvaluator build_evaluator(const FinetunePlan& plan, TrainingRun& run, RecipeMetric metric) {
-  HeldOutEvaluator evaluator = build_held_out_evaluator(plan.config(), plan.base(), finetune_parts(run), std::move(metric));
+  HeldOutEvaluator evaluator(plan.config(), plan.base(), finetune_parts(run), std::move(metric));
   evaluator.follow_objective(run.context().objective);
   if (plan.config().unsharded_models().generates) {
     run.context().validation = nullptr;  // prompts have no loss, so the evaluator validates by its metric
@@ -137,19 +124,6 @@ HeldOutEvaluator build_evaluator(const FinetunePlan& plan, TrainingRun& run, Rec
 void evaluate_if_due(TrainingRun& run, HeldOutEvaluator& evaluator) {
   evaluator.evaluate_if_due();
   run.progress().stopped_early = evaluator.is_out_of_patience();
-}
-
-void write_results(const FinetunePlan& plan, HeldOutEvaluator& evaluator) {
-  evaluator.evaluate_last_step();
-  evaluator.restore_best();
-  write_results(plan.config(), plan.base(), evaluator.parts(), evaluator);
-}
-
-void write_results(const FinetunePlan& plan, TrainingRun& run) {
-  set_exits_as_unfinished(plan.config().job.fail_if_unfinished);
-  if (!run.progress().stopped) {
-    write_unscored_results(plan.config(), plan.base(), finetune_parts(run), step_of_selected_weights(run));
-  }
 }
 
 }  // namespace rhea
