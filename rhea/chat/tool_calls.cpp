@@ -6,8 +6,6 @@
 #include "rhea/core/json_view.h"
 
 #include <algorithm>
-#include <array>
-#include <set>
 
 namespace rhea {
 namespace {
@@ -65,74 +63,6 @@ void take_json_call(std::string_view& text, bool is_bare, ToolCallResponse& read
   } else {
     read.calls.push_back(checked_call(call["name"].string(), call.has(key) ? call[key].to_json() : "{}"));
   }
-}
-
-std::optional<JsonView> member_of(const std::optional<JsonView>& object, std::string_view name) {
-  return object && object->is_object() ? object->find(name) : std::nullopt;
-}
-
-// Returns the items of a list, and any other value alone.
-std::vector<JsonView> listed(const std::optional<JsonView>& value) {
-  if (!value) {
-    return {};
-  }
-  return value->is_array() ? value->items() : std::vector{*value};
-}
-
-constexpr auto kJsonTypes =
-    std::to_array<std::string_view>({"string", "array", "object", "null", "boolean", "boolean", "number", "integer"});
-
-std::string_view type_of_json(std::string_view json) {
-  const std::size_t of_digits = kJsonTypes.size() - (json.find_first_of(".e") == kNowhere ? 1 : 2);
-  return kJsonTypes.at(std::min(std::string_view(R"("[{ntf)").find(json.front()), of_digits));
-}
-
-// Remembers each definition, so that the work stays linear and a cycle ends.
-struct SchemaWalk {
-  using Types = std::set<std::string_view>;
-  JsonView root;
-  std::map<std::string_view, Types> definitions = {};
-
-  Types types_of(const std::optional<JsonView>& schema, int depth) {
-    constexpr int kMaxDepth = 32;
-    Types types;
-    if (depth > kMaxDepth) {
-      return types;
-    }
-    for (const JsonView& type : listed(member_of(schema, "type"))) {
-      if (type.is_string() && std::ranges::count(kJsonTypes, type.string()) > 0) {
-        types.insert({type.string(), type.string() == "number" ? "integer" : type.string()});
-      }
-    }
-    for (const char* keyword : {"enum", "const"}) {
-      for (const JsonView& value : listed(member_of(schema, keyword))) {
-        types.insert(type_of_json(value.to_json()));
-      }
-    }
-    for (const char* keyword : {"anyOf", "oneOf", "allOf"}) {
-      for (const JsonView& option : listed(member_of(schema, keyword))) {
-        types.merge(types_of(option, depth + 1));
-      }
-    }
-    if (const auto reference = member_of(schema, "$ref"); reference && reference->is_string()) {
-      types.merge(of_definition(reference->string(), depth + 1));
-    }
-    return types;
-  }
-
-  Types of_definition(std::string_view reference, int depth) {
-    const auto [known, is_new] = definitions.try_emplace(reference);
-    const std::size_t slash = reference.rfind('/');
-    if (is_new && reference.starts_with("#/") && slash > 1) {
-      known->second = types_of(member_of(member_of(root, reference.substr(2, slash - 2)), reference.substr(slash + 1)), depth);
-    }
-    return known->second;
-  }
-};
-
-// TextParameters also notes that a parameter is "declared", each of its types, and that a tool is "closed" to other parameters.
-TextParameters::key_type schema_note(std::string_view tool, std::string_view key, std::string_view fact) {
-  return {fmt::format("{} {}", tool, fact), std::string(key)};  // the name in a call has no space
 }
 
 // Never goes back: of the spellings that may follow, the longest counts. Members throw Error for what is malformed.
@@ -229,26 +159,22 @@ class CallReader {
     const bool is_ambiguous = reach(syntax_->literal_open) == reach(syntax_->string_open);
     const std::string_view text = take_string(tool);
     const std::string json = (is_ambiguous ? read_whole_literal(text) : std::nullopt).value_or(R"("")");
-    const auto is = [&](std::string_view fact) { return texts_->contains(schema_note(tool, key, fact)); };
-    const auto known = texts_->find({tool, key});
-    const bool is_allowed = known == texts_->end() || (known->second && json == "null") || is(type_of_json(json));
-    const bool loses_zero = !is("declared") && text.starts_with(json + "0");  // no template writes a number as 3.10
-    return is_allowed && !loses_zero && !json.starts_with('"') ? json : json_string(text);
+    return !json.starts_with('"') && texts_->allows(tool, key, json) ? json : json_string(text);
   }
 
   // A string may hold what separates arguments, as in print("a", 1) or SET a='x', b='y'. Unlike a quote, a tag is no usual text.
-  bool has_next_key(std::string_view tool) {
+  bool has_next_key(const std::string& tool) {
     const std::size_t most = consume(syntax_->separator) ? std::min(text_.size(), at_ + kMaxWord) : 0;
     const std::size_t begin = at_;
     for (; at_ < most && !is_at_value() && std::string_view("\"'(){}").find(text_[at_]) == kNowhere; ++at_) {
     }
-    const bool takes_any = syntax_->string_close.size() != 1 || !texts_->contains(schema_note(tool, "", "closed"));
-    return most > 0 && is_at_value() &&
-           (takes_any || texts_->contains(schema_note(tool, trimmed(text_.substr(begin, at_ - begin)), "declared")));
+    const std::string key(trimmed(text_.substr(begin, at_ - begin)));
+    const bool takes_any = syntax_->string_close.size() != 1 || !texts_->closed_tools.contains(tool);
+    return most > 0 && is_at_value() && (takes_any || texts_->types.contains({tool, key}));
   }
 
   // A string keeps any white space beyond as much as the template writes around it.
-  std::string_view take_string(std::string_view tool) {
+  std::string_view take_string(const std::string& tool) {
     consume(syntax_->string_open);
     const Spellings close = {syntax_->string_close};
     std::string_view text = take_until(text_.size(), [&] {
@@ -274,30 +200,6 @@ class CallReader {
 };
 
 }  // namespace
-
-void add_text_parameters(const JsonView& function, TextParameters& parameters) {
-  const auto name = member_of(function, "name");
-  const auto schema = member_of(function, "parameters");
-  const auto properties = member_of(schema, "properties");
-  if (!name || !name->is_string() || !schema || !properties || !properties->is_object()) {
-    return;
-  }
-  const auto adds_keys = [&](const char* keyword) { return schema->has(keyword) && (*schema)[keyword].to_json() != "false"; };
-  if (std::ranges::none_of(std::array{"additionalProperties", "patternProperties", "allOf", "anyOf", "oneOf"}, adds_keys)) {
-    parameters[schema_note(name->string(), "", "closed")] = true;
-  }
-  SchemaWalk walk{.root = *schema};
-  for (const auto& [key, property] : properties->fields()) {
-    SchemaWalk::Types facts = walk.types_of(property, 0);
-    if (facts.contains("string")) {
-      parameters[{std::string(name->string()), std::string(key)}] = facts.contains("null");
-    }
-    facts.insert("declared");
-    for (const std::string_view fact : facts) {
-      parameters[schema_note(name->string(), key, fact)] = true;
-    }
-  }
-}
 
 std::size_t match_spelling(const Spellings& spellings, std::string_view text, std::size_t at) {
   std::size_t longest = 0;

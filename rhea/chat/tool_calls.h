@@ -3,6 +3,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -23,9 +24,13 @@ struct ToolCallResponse {
   std::vector<ToolCall> calls;
 };
 
-// The parameters whose schema allows strings, by the names of tool and parameter, and whether it allows null too. Qwen3.5's
-// format writes the string "5" as it writes the number.
-using TextParameters = std::map<std::pair<std::string, std::string>, bool>;
+// What the tools' schemas say of their parameters. Qwen3.5's format writes the string "5" as it writes the number.
+struct TextParameters {
+  std::map<std::pair<std::string, std::string>, std::set<std::string>> types = {};  // by tool and parameter
+  std::set<std::string> closed_tools = {};                                          // which take no other parameters
+  // Tells whether text that reads as `json` means that value. It does if the parameter takes its type, or no string.
+  [[nodiscard]] bool allows(const std::string& tool, const std::string& key, std::string_view json) const;
+};
 // `function` has a tool's name and parameters. A malformed schema adds nothing.
 void add_text_parameters(const JsonView& function, TextParameters& parameters);
 

@@ -252,7 +252,7 @@ class FormatProbes {
     const ToolCall code = {kName, R"({"code":"  if a < b:\n    print(\"x\\n\", {1: 2})\n","path":"it's.py"})"};
     for (const Calls& calls : {Calls{typed}, {{kName, "{}"}}, {code}, {typed, {"now", "{}"}, nested}}) {
       const std::string text = said(turn("", "", calls), format);
-      const std::optional<ToolCallResponse> read = format.read_calls(text, {{{kName, "c"}, false}});
+      const std::optional<ToolCallResponse> read = format.read_calls(text, {.types = {{{kName, "c"}, {"string"}}}});
       if ((calls.size() == 1 || !dialect_.takes_single_calls()) &&
           (!read || read->calls != calls || !trimmed(read->content).empty())) {
         return text.empty() ? "none" : text;

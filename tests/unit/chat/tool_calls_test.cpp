@@ -45,8 +45,8 @@ TEST(ToolCallFormats, TheSchemaTellsTextsFromOtherValues) {
     const std::string call = "<tool_call><function=f><parameter=a>\n" + value + "\n</parameter></function>";
     return format.read_calls(call, texts).value().calls.at(0).arguments;
   };
-  const TextParameters text = {{{"f", "a"}, false}};
-  const TextParameters text_or_null = {{{"f", "a"}, true}};
+  const TextParameters text{.types = {{{"f", "a"}, {"string"}}}};
+  const TextParameters text_or_null{.types = {{{"f", "a"}, {"string", "null"}}}};
   EXPECT_EQ(arguments("5", {}), R"({"a":5})");
   EXPECT_EQ(arguments(" x\n", {}), R"({"a":" x\n"})");
   EXPECT_EQ(arguments("'x'", {}), R"({"a":"'x'"})");
@@ -82,10 +82,10 @@ TEST(ToolCallFormats, AValueTakesAnyTypeThatItsSchemaAllows) {
   EXPECT_EQ(value_of("2.50", R"({"type": "number"})"), R"({"a":2.5})");
 }
 
-TEST(ToolCallFormats, WithoutASchemaAVersionKeepsItsZero) {
+TEST(ToolCallFormats, WithoutASchemaEveryLiteralCounts) {
   EXPECT_EQ(format_with(kXmlCall).in_common_form("<tool_call><function=f><parameter=a>\n3.10\n</parameter><parameter=b>\n3.1\n"
                                                  "</parameter><parameter=c>\n30\n</parameter></function></tool_call>"),
-            R"(<tool_call>{"name":"f","arguments":{"a":"3.10","b":3.1,"c":30}}</tool_call>)");
+            R"(<tool_call>{"name":"f","arguments":{"a":3.1,"b":3.1,"c":30}}</tool_call>)");
 }
 
 TEST(ToolCallFormats, OnlyADeclaredKeyEndsAnUnescapedQuote) {
