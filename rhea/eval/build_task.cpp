@@ -63,6 +63,7 @@ Task build_template_task(const EvalConfig& config, const Pretrained& source, con
   prompter.chat_input = {.messages = {},
                          .variables = special_token_variables(tokenizer, source.tokenizer),
                          .now = parse_chat_date(prompted.chat_date)};
+  prompter.tools = [json = prompted.tools] { return read_default_tools(json, "dataset.tools"); };
   const AnswerEnd end = find_answer_end(*prompter.chat, tokenizer, prompter.chat_input.variables);
   TaskConfig matching = config.task;
   add_answer_end(end, prompter.end_tokens, matching);

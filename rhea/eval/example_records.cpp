@@ -126,8 +126,7 @@ std::vector<SourceRecord> records_of_table(const Task& task, const DatasetConfig
 std::vector<SourceRecord> records_of_chats(const Task& task, const DatasetConfig& dataset, const Tokenizer& tokenizer,
                                            const Corpora& open) {
   std::vector<SourceRecord> records(task.size);
-  auto [chats, layout] = resolve_dataset(dataset);
-  const auto format = build_format(chats, tokenizer);
+  const auto [format, rows] = open_whole_records(dataset, tokenizer);
   if (format == nullptr) {
     return records;
   }
@@ -136,11 +135,7 @@ std::vector<SourceRecord> records_of_chats(const Task& task, const DatasetConfig
   for (const auto& [place, example] : examples_by_place(task, corpora)) {
     wanted.emplace(corpora[place.first]->prompt_hashes(place.second).record, example);
   }
-  chats.path.insert(chats.path.end(), layout.unmapped.begin(), layout.unmapped.end());
-  SourceOptions options = source_options(dataset, chats.path, format);
-  options.columns = {"*"};
-  options.weight_column.clear();
-  const auto rows = open_documents(dataset_files(dataset, chats.path), options, read_options(dataset));
+
   JsonParser parser;
   for (DocumentPart row; !wanted.empty() && rows->next(row);) {
     for (auto [example, end] = wanted.equal_range(xxh64(row.text)); example != end; example = wanted.erase(example)) {
@@ -152,6 +147,19 @@ std::vector<SourceRecord> records_of_chats(const Task& task, const DatasetConfig
 }
 
 }  // namespace
+
+WholeRecords open_whole_records(const DatasetConfig& dataset, const Tokenizer& tokenizer) {
+  auto [chats, layout] = resolve_dataset(dataset);
+  const auto format = build_format(chats, tokenizer);
+  if (format == nullptr) {
+    return {};
+  }
+  chats.path.insert(chats.path.end(), layout.unmapped.begin(), layout.unmapped.end());
+  SourceOptions options = source_options(dataset, chats.path, format);
+  options.columns = {"*"};
+  options.weight_column.clear();
+  return {.format = format, .rows = open_documents(dataset_files(dataset, chats.path), options, read_options(dataset))};
+}
 
 std::vector<SourceRecord> require_records(const Task& task, const DatasetConfig& dataset, const Tokenizer& tokenizer,
                                           const Corpora& open) {

@@ -32,18 +32,6 @@ ChatOfRecord table_reader(const DatasetConfig& dataset) {
   };
 }
 
-// In a mixture, dataset.column_map applies only to the paths that have its columns.
-ChatRecord read_chat_record(const JsonView& record, const DatasetConfig& dataset) {
-  const auto read = [&](const std::vector<std::string>& column_map) {
-    return ChatRecordReader(column_map, /*reads_prompts=*/dataset.format == "prompt", read_options(dataset)).read(record);
-  };
-  try {
-    return read(dataset.column_map);
-  } catch (const Error&) {
-    return read({});
-  }
-}
-
 AskedChat whole_chat(const JsonView& record, const DatasetConfig& dataset) {
   ChatRecord chat = read_chat_record(record, dataset);
   return {.messages = std::move(chat.messages), .tools = chat.tools, .json_schema = logged_schema(record)};
@@ -113,6 +101,18 @@ std::vector<AskedChat> chats_of_texts(const Task& task, const Tokenizer& tokeniz
 }
 
 }  // namespace
+
+// In a mixture, dataset.column_map applies only to the paths that have its columns.
+ChatRecord read_chat_record(const JsonView& record, const DatasetConfig& dataset) {
+  const auto read = [&](const std::vector<std::string>& column_map) {
+    return ChatRecordReader(column_map, /*reads_prompts=*/dataset.format == "prompt", read_options(dataset)).read(record);
+  };
+  try {
+    return read(dataset.column_map);
+  } catch (const Error&) {
+    return read({});
+  }
+}
 
 std::vector<AskedChat> chats_of_examples(const Task& task, const Tokenizer& tokenizer) {
   const TaskOrigin* origin = task.origin.get();

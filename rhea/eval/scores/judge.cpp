@@ -5,6 +5,7 @@
 #include "rhea/core/text.h"
 #include "rhea/eval/matching/reference.h"
 #include "rhea/eval/table_lines.h"
+#include "rhea/eval/tasks/record_tools.h"
 #include "rhea/tokenizers/text/unicode.h"
 #include "rhea/tokenizers/text_stream.h"
 
@@ -89,18 +90,19 @@ std::vector<std::int32_t> Judge::visible_tokens(std::vector<std::int32_t> ids, s
   return ids;
 }
 
-void Judge::judge_response(std::string_view opening, const Completion& response, Outcome& outcome) const {
+void Judge::judge_response(const Example& example, const Completion& response, Outcome& outcome) const {
+  const std::string_view opening = thought_opening(example);
   std::vector<std::int32_t> ids(response.tokens.size());
   std::ranges::transform(response.tokens, ids.begin(), &ScoredToken::id);
   const std::vector<std::int32_t> visible = visible_tokens(ids, outcome.reference);
   outcome.is_cut_off = response.reason == FinishReason::kLength;
   if (has_stopped(opening, ids)) {
-    const std::string text = ResponseFormat::or_common(task_->format).in_common_form(to_valid_text(tokenizer_->decode(visible)));
+    const std::string text = in_common_form(to_valid_text(tokenizer_->decode(visible)), task_->format, example.tools);
     const std::string_view kept = std::string_view(text).substr(0, matcher_.find_stop(text));
     outcome.text = decoder_.response(kept.substr(reasoning_length(kept)), outcome.is_cut_off);
   } else {
-    outcome.text =
-        decoder_.response(response_text(*tokenizer_, visible, task_->end_tokens, opening, task_->format), outcome.is_cut_off);
+    outcome.text = decoder_.response(
+        response_text(*tokenizer_, visible, task_->end_tokens, opening, task_->format, example.tools), outcome.is_cut_off);
   }
   outcome.generated = std::move(ids);
   judge_text(outcome);
@@ -144,7 +146,7 @@ void Judge::judge_label(Outcome& outcome) const {
 Outcome Judge::outcome(const Example& example, const ExampleResults& results) const {
   Outcome outcome{.index = example.index,
                   .question = to_valid_text(example.question),
-                  .reference = ResponseFormat::or_common(task_->format).in_common_form(example.reference),
+                  .reference = in_common_form(example.reference, task_->format, example.tools),
                   .choices = example.choices,
                   .bytes = example.bytes,
                   .words = example.words,
@@ -152,7 +154,7 @@ Outcome Judge::outcome(const Example& example, const ExampleResults& results) co
                   .tokens = results.tokens,
                   .is_truncated = results.is_truncated};
   if (results.response) {
-    judge_response(thought_opening(example), *results.response, outcome);
+    judge_response(example, *results.response, outcome);
   }
   if (task_->kind == TaskKind::kMultipleChoice) {
     judge_choices(example, results.logprobs, outcome);

@@ -37,7 +37,7 @@ class Judge {
 
  private:
   [[nodiscard]] std::vector<std::int32_t> visible_tokens(std::vector<std::int32_t> ids, std::string_view reference) const;
-  void judge_response(std::string_view opening, const Completion& response, Outcome& outcome) const;
+  void judge_response(const Example& example, const Completion& response, Outcome& outcome) const;
   void judge_label(Outcome& outcome) const;
 
   const Task* task_;

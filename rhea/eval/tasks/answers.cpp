@@ -5,6 +5,8 @@
 #include "rhea/core/pictures/picture.h"
 #include "rhea/core/text.h"
 #include "rhea/eval/matching/reference.h"
+#include "rhea/eval/run_data.h"
+#include "rhea/eval/tasks/record_tools.h"
 #include "rhea/tokenizers/text/unicode.h"
 #include "rhea/tokenizers/text_stream.h"
 #include "rhea/train/build_dataset.h"
@@ -102,10 +104,10 @@ std::string last_user_message(const Tokenizer& tokenizer, std::span<const std::i
 
 std::string response_text(const Tokenizer& tokenizer, std::span<const std::int32_t> tokens,
                           std::span<const std::int32_t> end_tokens, std::string_view opening,
-                          const std::shared_ptr<const ResponseFormat>& format) {
+                          const std::shared_ptr<const ResponseFormat>& format, const FindTools& tools) {
   const bool has_end = !tokens.empty() && std::ranges::count(end_tokens, tokens.back()) > 0;
-  const std::string text = ResponseFormat::or_common(format).in_common_form(
-      std::string(opening) + to_valid_text(tokenizer.decode(tokens.first(tokens.size() - (has_end ? 1 : 0)))));
+  const std::string text = in_common_form(
+      std::string(opening) + to_valid_text(tokenizer.decode(tokens.first(tokens.size() - (has_end ? 1 : 0)))), format, tools);
   std::string_view answer = std::string_view(text).substr(reasoning_length(text));
   if (harmony::is_vocabulary(tokenizer)) {
     answer = answer.substr(0, answer.find(harmony::kEnd));  // as a chat's earlier answers end
@@ -113,13 +115,17 @@ std::string response_text(const Tokenizer& tokenizer, std::span<const std::int32
   return std::string(trimmed(answer));
 }
 
-DocumentScoring document_scoring(const DatasetConfig& dataset, const Tokenizer& tokenizer) {
+DocumentScoring document_scoring(const DatasetConfig& dataset, const Tokenizer& tokenizer, const ValidationConfig* validation) {
   const DatasetConfig resolved = resolve_format(dataset);
   DocumentScoring scoring{.responses = scored_responses(resolved.format)};
   if (uses_chat_template(resolved)) {
     const ChatTemplate chat = find_chat_template(dataset.chat_template, tokenizer.file(), "dataset.chat_template");
     const ChatInput fixed{.messages = {}, .variables = special_token_variables(tokenizer, tokenizer.file())};
     scoring.format = std::make_shared<const ResponseFormat>(ResponseFormat::of(chat, fixed));
+  }
+  if (!ResponseFormat::or_common(scoring.format).has_common_calls) {
+    scoring.tools =
+        std::make_shared<RecordTools>(validation != nullptr ? validation_dataset(dataset, *validation) : dataset, tokenizer);
   }
   return scoring;
 }

@@ -14,6 +14,8 @@
 
 namespace rhea {
 
+struct ValidationConfig;
+
 // Returns the last user message of a rendered prompt, without the chat template around it.
 std::string last_user_message(const Tokenizer& tokenizer, std::span<const std::int32_t> prompt);
 
@@ -22,10 +24,11 @@ std::string last_user_message(const Tokenizer& tokenizer, std::span<const std::i
 // With a format, the result is in the common form.
 std::string response_text(const Tokenizer& tokenizer, std::span<const std::int32_t> tokens,
                           std::span<const std::int32_t> end_tokens, std::string_view opening = {},
-                          const std::shared_ptr<const ResponseFormat>& format = {});
+                          const std::shared_ptr<const ResponseFormat>& format = {}, const FindTools& tools = {});
 
-// Has the format of the dataset's chat template, if it uses one.
-DocumentScoring document_scoring(const DatasetConfig& dataset, const Tokenizer& tokenizer);
+// Has the format of the dataset's chat template, if it uses one, and the tools of its records, or of those of `validation`.
+DocumentScoring document_scoring(const DatasetConfig& dataset, const Tokenizer& tokenizer,
+                                 const ValidationConfig* validation = nullptr);
 
 // Returns SQuAD's F1 over words, ignoring case, English articles, and punctuation that is not part of a number. In scripts
 // without spaces, each character counts as a word.

@@ -5,6 +5,7 @@
 #include "rhea/data/loader/split.h"
 #include "rhea/data/sample_formats/prompt_hashes.h"
 #include "rhea/eval/tasks/answers.h"
+#include "rhea/eval/tasks/record_tools.h"
 #include "rhea/tokenizers/text/regex.h"
 #include "rhea/tokenizers/text_stream.h"
 
@@ -97,8 +98,21 @@ std::vector<ChatResponse> responses_of_chat(const CorpusDocument& document) {
   return responses.empty() ? std::vector<ChatResponse>{{.document = document}} : responses;
 }
 
-ChatDocuments::ChatDocuments(const DataLoaderOptions& options, const Tokenizer& tokenizer, const Task& task)
-    : bos_(options.bos_id), eos_(options.eos_id), tokenizer_(&tokenizer), end_tokens_(task.end_tokens), format_(task.format) {}
+ChatDocuments::ChatDocuments(const DataLoaderOptions& options, const Tokenizer& tokenizer, const Task& task,
+                             std::shared_ptr<RecordTools> tools)
+    : bos_(options.bos_id),
+      eos_(options.eos_id),
+      tokenizer_(&tokenizer),
+      end_tokens_(task.end_tokens),
+      format_(task.format),
+      tools_(std::move(tools)) {}
+
+FindTools ChatDocuments::tools_of(const CorpusDocument& document) const {
+  if (tools_ == nullptr) {
+    return {};
+  }
+  return [tools = tools_, document] { return tools->of_document(*document.corpus, document.number); };
+}
 
 Continuation ChatDocuments::continuation(const ChatResponse& response) const {
   const CorpusDocument& document = response.document;
@@ -120,7 +134,7 @@ std::vector<std::int32_t> ChatDocuments::tokens(const ChatResponse& response) co
 }
 
 std::string ChatDocuments::text(const ChatResponse& response) const {
-  return response_text(*tokenizer_, tokens(response), end_tokens_, /*opening=*/{}, format_);
+  return response_text(*tokenizer_, tokens(response), end_tokens_, /*opening=*/{}, format_, tools_of(response.document));
 }
 
 Example ChatDocuments::example(const ChatResponse& response) const {
@@ -133,6 +147,7 @@ Example ChatDocuments::example(const ChatResponse& response) const {
       .index = number, .reference = text(response), .prompt = {chat.tokens.begin(), chat.tokens.begin() + chat.score_from}};
   made.document_hash = document_hash(*corpus, number);
   made.columns = corpus->columns(number);
+  made.tools = tools_of(response.document);
   made.question = last_user_message(*tokenizer_, made.prompt);
   made.scored.push_back(std::move(chat));
   if (!response.is_last) {

@@ -6,6 +6,8 @@
 
 namespace rhea {
 
+class RecordTools;
+
 struct CorpusDocument {
   std::shared_ptr<const TokenCorpus> corpus;
   std::int64_t number = 0;
@@ -31,7 +33,8 @@ std::vector<ChatResponse> responses_of_chat(const CorpusDocument& document);
 class ChatDocuments {
  public:
   // The tokenizer must outlive the object.
-  ChatDocuments(const DataLoaderOptions& options, const Tokenizer& tokenizer, const Task& task);
+  ChatDocuments(const DataLoaderOptions& options, const Tokenizer& tokenizer, const Task& task,
+                std::shared_ptr<RecordTools> tools);
 
   // Returns the framed document up to the end of the response, which begins at score_from.
   [[nodiscard]] Continuation continuation(const ChatResponse& response) const;
@@ -47,6 +50,7 @@ class ChatDocuments {
                                                              std::span<const CorpusDocument> all) const;
 
  private:
+  [[nodiscard]] FindTools tools_of(const CorpusDocument& document) const;
   [[nodiscard]] bool precedes_any_request(const ChatResponse& response) const;
   void add_empty_thought(const ChatResponse& response, std::vector<std::int32_t>& prompt) const;
 
@@ -54,6 +58,7 @@ class ChatDocuments {
   const Tokenizer* tokenizer_;
   std::vector<std::int32_t> end_tokens_;
   std::shared_ptr<const ResponseFormat> format_;
+  std::shared_ptr<RecordTools> tools_;
 };
 
 // Returns where the first user message begins in valid UTF-8; nothing if the template marks it in no known way.

@@ -222,7 +222,7 @@ Task document_task(const Corpora& corpora, const DataLoaderOptions& options, con
                    const ScoringConfig& config, std::vector<std::int32_t> end_tokens, DocumentScoring scoring) {
   Task task{.dataset = corpora.front()->name(), .end_tokens = std::move(end_tokens)};
   task.format = std::move(scoring.format);
-  const ChatDocuments chats(options, tokenizer, task);
+  const ChatDocuments chats(options, tokenizer, task, std::move(scoring.tools));
   if (options.pairs) {
     set_pair_examples(task, distinct_pairs(corpora, options), chats, config, scoring.responses);
     return task;

@@ -5,6 +5,8 @@
 
 namespace rhea {
 
+class RecordTools;
+
 enum class TextFraming : std::uint8_t { kLmEval, kLoader };
 
 // kLast is for prompts, whose earlier responses are only context. With kTrained:
@@ -22,6 +24,7 @@ struct DocumentScoring {
   TextFraming framing = TextFraming::kLoader;
   ScoredResponses responses = ScoredResponses::kTrained;
   std::shared_ptr<const ResponseFormat> format = {};  // as in Task
+  std::shared_ptr<RecordTools> tools = {};            // null: the calls of that format need none
 };
 
 // Builds a task from tokenized documents, split and framed as `options` says. Documents

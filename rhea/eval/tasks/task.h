@@ -1,6 +1,7 @@
 // An evaluation task: examples as token ids for one model, and how their responses are judged.
 #pragma once
 
+#include "rhea/chat/jinja/value.h"
 #include "rhea/config/task_config.h"
 #include "rhea/data/loader/data_loader_options.h"
 #include "rhea/tokenizers/tokenizer.h"
@@ -28,6 +29,9 @@ struct Continuation {
   std::int64_t score_from = 1;
 };
 
+// Returns the tools that a response was offered, which may take reading the dataset. Empty: none are known.
+using FindTools = std::function<jinja::Value()>;
+
 struct Example {
   std::int64_t index = 0;  // in the dataset
   std::string question = {}, reference = {};
@@ -39,6 +43,7 @@ struct Example {
   std::int64_t bytes = 0, words = 0;  // of a text
   std::uint64_t document_hash = 0;    // of its tokenized document; 0: it is made from templates
   std::string columns = "{}";         // of its record, as dataset.columns keeps them
+  FindTools tools = {};
 };
 
 struct Task {

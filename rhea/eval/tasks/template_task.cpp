@@ -139,7 +139,8 @@ class TemplateExamples {
     Example example{.question = record.prompt,
                     .reference = std::string(trimmed(record.answer)),
                     .choices = record.choices,
-                    .gold = record.gold};
+                    .gold = record.gold,
+                    .tools = prompter_.tools};
     if (!record.answer_list.empty() && kind == TaskKind::kGeneration) {
       example.reference = record.answer_list;
     }

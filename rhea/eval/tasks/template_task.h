@@ -16,6 +16,7 @@ struct Prompter {
   std::vector<std::int32_t> end_tokens = {};
   std::shared_ptr<const ChatTemplate> chat = nullptr;  // null: plain text
   ChatInput chat_input = {};                           // its variables and date
+  FindTools tools = {};                                // that the template has by default
 };
 
 // Reads and checks all records of config.dataset. Throws Error naming the one that does not fit.

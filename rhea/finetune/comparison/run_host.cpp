@@ -13,6 +13,7 @@
 #include "rhea/eval/example_records.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/eval/table_lines.h"
+#include "rhea/eval/tasks/answers.h"
 #include "rhea/eval/tasks/document_task.h"
 #include "rhea/finetune/advice/next_run.h"
 #include "rhea/finetune/comparison/checks.h"
@@ -94,7 +95,7 @@ class RunHost : public ModelHost {
     sample.max_examples = is_small_and_local(trained) ? 0 : kMostNearestExamples;
     Task task = refines_task(trained)
                     ? document_task(loader.corpora(), loader.options(), parts_->tokenizer, sample, tuned.task.end_tokens,
-                                    {.responses = scored_responses(config_->dataset.format), .format = tuned.task.format})
+                                    document_scoring(config_->dataset, parts_->tokenizer))
                     : sample_of_training(*config_, *parts_, tuned.task.end_tokens, sample.max_examples);
     score_lines_as_json(task, sample, trained, loader.corpora(), parts_->tokenizer);
     return task;

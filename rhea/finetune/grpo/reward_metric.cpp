@@ -96,7 +96,8 @@ Rollout rollout_of(const Task& task, std::int64_t i, const Outcome& outcome, con
                   .tokens = outcome.generated,
                   .is_truncated = outcome.is_cut_off,
                   .record = {.document = example.index, .columns = std::move(example.columns)},
-                  .format = task.format};
+                  .format = task.format,
+                  .tools = example.tools ? example.tools() : jinja::Value()};
   decode_completion(rollout, tokenizer, task.end_tokens);
   if (task.constrain) {  // a label, even where the prompt opens a thought
     rollout.response = response_text(tokenizer, rollout.tokens, task.end_tokens);

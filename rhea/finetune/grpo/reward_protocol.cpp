@@ -67,7 +67,7 @@ std::string rollout_json_members(const Rollout& rollout) {
       json_string(rollout.prompt), json_string(rollout.completion), json_string(rollout.response), json_string(rollout.reference),
       rollout.is_truncated, fmt::join(rollout.tokens, ", "), rollout.record.columns,
       messages_json(is_episode ? rollout.messages
-                               : std::vector{parse_response(rollout.completion, /*tools=*/{}, rollout.format)}));
+                               : std::vector{parse_response(rollout.completion, rollout.tools, rollout.format)}));
   if (is_episode) {
     members += fmt::format(R"(, "prompt_messages": {}, "turn": {})", messages_json(rollout.prompt_messages), rollout.turns);
   }

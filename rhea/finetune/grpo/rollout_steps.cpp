@@ -13,6 +13,7 @@
 #include "rhea/eval/table_lines.h"
 #include "rhea/eval/tasks/answers.h"
 #include "rhea/eval/tasks/document_task.h"
+#include "rhea/eval/tasks/record_tools.h"
 #include "rhea/eval/tasks/task.h"
 #include "rhea/finetune/grpo/episodes/sampling_steps.h"
 #include "rhea/finetune/grpo/reward_sum.h"
@@ -68,14 +69,21 @@ bool check_references(const Task& task, const Reward& reward, bool warns) {
 }
 
 RolloutOptions rollout_options(const GrpoSection& config, const Pretrained& base, const RunContext& run) {
-  return {.group_size = config.group_size,
-          .max_new_tokens = config.max_new_tokens,
-          .temperature = config.temperature,
-          .end_tokens = base.end_tokens,
-          .engine = {.max_requests = config.rollout_batch_size,
-                     .idle_tokens = run.config.training.seq_len,
-                     .vocab_size = run.tokenizer.vocab_size()},
-          .format = document_scoring(run.config.dataset, run.tokenizer).format};
+  const DocumentScoring scoring = document_scoring(run.config.dataset, run.tokenizer);
+  RolloutOptions options{.group_size = config.group_size,
+                         .max_new_tokens = config.max_new_tokens,
+                         .temperature = config.temperature,
+                         .end_tokens = base.end_tokens,
+                         .engine = {.max_requests = config.rollout_batch_size,
+                                    .idle_tokens = run.config.training.seq_len,
+                                    .vocab_size = run.tokenizer.vocab_size()},
+                         .format = scoring.format};
+  if (scoring.tools != nullptr) {
+    options.tools_of = [tools = scoring.tools, corpora = run.state.loader.corpora()](const ExampleRecord& record) {
+      return tools->of_document(*corpora.at(record.corpus), record.document);
+    };
+  }
+  return options;
 }
 
 void score_rollouts(RunContext& run, std::span<Rollout> rollouts, const Reward& reward, const DataPosition& position) {

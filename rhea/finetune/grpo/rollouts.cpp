@@ -16,7 +16,7 @@ void decode_completion(Rollout& rollout, const Tokenizer& tokenizer, std::span<c
   rollout.completion = to_valid_text(tokenizer.decode(tokens.first(tokens.size() - (rollout.is_truncated ? 0 : 1))));
   const std::string_view opening =
       ResponseFormat::or_common(rollout.format).thought_opened_by(tokenizer.decode(rollout.prompt_tokens));
-  rollout.response = response_text(tokenizer, tokens, end_tokens, opening, rollout.format);
+  rollout.response = response_text(tokenizer, tokens, end_tokens, opening, rollout.format, [&rollout] { return rollout.tools; });
 }
 
 std::vector<Rollout> read_prompts(const Microbatch& sequences, std::int64_t first_group, const Tokenizer& tokenizer,
@@ -38,10 +38,12 @@ std::vector<Rollout> read_prompts(const Microbatch& sequences, std::int64_t firs
     const auto end = std::find_first_of(first, last.base(), end_tokens.begin(), end_tokens.end());
     Rollout prompt{.group = first_group + row, .prompt_tokens = {tokens.begin(), tokens.begin() + (first - labels.begin()) + 1}};
     prompt.prompt = last_user_message(tokenizer, prompt.prompt_tokens);
-    prompt.reference = response_text(tokenizer, {first, end}, end_tokens, /*opening=*/{}, options.format);
     if (sequences.example_of.defined()) {
       prompt.record = sequences.examples.at(sequences.example_of[row][0].item<std::int32_t>());
+      prompt.tools = options.tools_of ? options.tools_of(prompt.record) : jinja::Value();
     }
+    prompt.reference =
+        response_text(tokenizer, {first, end}, end_tokens, /*opening=*/{}, options.format, [&prompt] { return prompt.tools; });
     prompts.push_back(std::move(prompt));
   }
   return prompts;

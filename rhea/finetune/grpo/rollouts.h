@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <cmath>
 #include <cstdint>
+#include <functional>
 #include <limits>
 #include <optional>
 #include <span>
@@ -54,13 +55,13 @@ struct Rollout {
   std::vector<float> logprobs = {};   // of each token when it was sampled, before the temperature
   NamedRewards rewards = {};
   std::shared_ptr<const ResponseFormat> format = {};  // of the chat template; null: none
+  jinja::Value tools = {};                            // by whose schemas its calls are read
 
   // The rest is set only with an environment.
   std::int64_t episode = 0;  // counts from 1 for as long as the program runs
   std::int64_t turns = 0;
   std::vector<jinja::Value> prompt_messages = {};
-  std::vector<jinja::Value> messages = {};  // that follow them
-  jinja::Value tools = {};
+  std::vector<jinja::Value> messages = {};            // that follow them
   std::optional<EpisodeScore> score_of_program = {};  // with which it has ended the episode
   bool has_timed_out = false;
   bool is_masked = false;  // its reward was taken away, because the measured length limit has cut it off
@@ -84,6 +85,7 @@ struct RolloutOptions {
   std::vector<std::int32_t> end_tokens = {};
   EngineOptions engine = {};
   std::shared_ptr<const ResponseFormat> format = {};
+  std::function<jinja::Value(const ExampleRecord&)> tools_of = {};  // empty: the calls of that format need none
 };
 
 // Sets `completion` and `response` from `tokens` and `is_truncated`. If a thought is never closed, `response` is that thought

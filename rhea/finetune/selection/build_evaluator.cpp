@@ -62,7 +62,7 @@ EvaluatorConfig validation_scoring(const FinetuneConfig& config, const DataLoade
 Task task_with_trained_labels(const FinetuneConfig& config, const Pretrained& base, const FinetuneParts& parts,
                               bool keeps_prompts) {
   EvaluatorConfig scoring = config.resolved_eval();
-  const DocumentScoring responses = document_scoring(config.dataset, parts.tokenizer);
+  const DocumentScoring responses = document_scoring(config.dataset, parts.tokenizer, &config.validation);
   const auto build = [&] { return held_out_task(scoring, base, *parts.validation, parts.tokenizer, keeps_prompts, responses); };
   Task task = build();
   const bool decides = !is_table(config.dataset) && !holds_out_examples(config.validation);
@@ -84,7 +84,7 @@ EvaluatorSetup evaluator_setup(const FinetuneConfig& config, const Pretrained& b
   EvaluatorSetup setup{.config = config.resolved_eval(), .metric = std::move(metric)};
   const DatasetConfig trained = as_trained(config.dataset, parts.checkpointer.spec().data);
   const std::string end_text = template_answer_end(config.dataset, parts.tokenizer).text;
-  const DocumentScoring responses = document_scoring(config.dataset, parts.tokenizer);
+  const DocumentScoring responses = document_scoring(config.dataset, parts.tokenizer, &config.validation);
   if (can_evaluate(config, parts)) {
     Task task = task_with_trained_labels(config, base, parts, keeps_prompts);
     end_responses_with_text(task, end_text);

@@ -13,6 +13,7 @@
 #include "rhea/core/error.h"
 #include "rhea/data/sample_formats/build_format.h"
 #include "rhea/eval/tasks/answers.h"
+#include "rhea/eval/tasks/record_tools.h"
 #include "rhea/train/builders/dataset.h"
 
 #include <algorithm>
@@ -26,17 +27,6 @@ constexpr std::string_view kReplyMark = "RheaReply7c1f";
 jinja::Value function_of(const jinja::Value& tool) {
   const jinja::Value function = get_field(tool, "function");
   return function.is_none() ? tool : function;
-}
-
-TextParameters text_parameters_of(const jinja::Value& tools) {
-  TextParameters parameters;
-  const std::string name = "tools";
-  JsonParser parser;
-  for (const jinja::Value& tool : tools.is_none() ? std::vector<jinja::Value>() : jinja::iterate(tools)) {
-    std::string text = jinja::to_json(function_of(tool), {});
-    add_text_parameters(parser.parse(name, text), parameters);
-  }
-  return parameters;
 }
 
 jinja::Value make_tool_call(const jinja::Value& name, const jinja::Value& arguments) {

@@ -151,7 +151,8 @@ void EpisodePlayer::end_turn(std::size_t index, const Completion& completion) {
     return;
   }
   const auto turn = std::span(rollout.tokens).last(completion.tokens.size());
-  rollout.response = response_text(*tokenizer_, turn, options_.end_tokens, opening, rollout.format);
+  rollout.response =
+      response_text(*tokenizer_, turn, options_.end_tokens, opening, rollout.format, [&rollout] { return rollout.tools; });
   const std::string text = to_valid_text(tokenizer_->decode(turn.first(turn.size() - (rollout.is_truncated ? 0 : 1))));
   const TableSpec* lines = environment_->lines.get();
   rollout.messages.push_back(

@@ -61,6 +61,7 @@ std::optional<Batch> truncated_document(const DataLoader& loader, const Batch& b
     }
     Batch whole = whole_document(FramedDocuments(corpus, all), number);
     if (whole.seq_len > batch.seq_len && std::ranges::equal(tokens, std::span(whole.tokens).first(batch.seq_len))) {
+      whole.examples.front().corpus = batch.examples[example].corpus;
       return whole;
     }
   }
