@@ -20,11 +20,10 @@ std::vector<JsonView> listed(const std::optional<JsonView>& value) {
   return value->is_array() ? value->items() : std::vector{*value};
 }
 
-constexpr auto kJsonTypes =
-    std::to_array<std::string_view>({"string", "array", "object", "null", "boolean", "boolean", "number", "integer"});
-
 std::string_view type_of_json(std::string_view json) {
-  const std::size_t of_digits = kJsonTypes.size() - (json.find_first_of(".e") == json.npos ? 1 : 2);
+  constexpr auto kJsonTypes =
+      std::to_array<std::string_view>({"string", "array", "object", "null", "boolean", "boolean", "number", "integer"});
+  const std::size_t of_digits = kJsonTypes.size() - (json.find_first_of(".e") == std::string_view::npos ? 1 : 2);
   return kJsonTypes.at(std::min(std::string_view(R"("[{ntf)").find(json.front()), of_digits));
 }
 
@@ -42,7 +41,7 @@ struct SchemaWalk {
     }
     for (const JsonView& type : listed(member_of(schema, "type"))) {
       if (type.is_string()) {
-        types.emplace(type.string());
+        types.insert({std::string(type.string()), std::string(type.string() == "number" ? "integer" : type.string())});
       }
     }
     for (const char* keyword : {"enum", "const"}) {
@@ -75,9 +74,7 @@ struct SchemaWalk {
 
 bool TextParameters::allows(const std::string& tool, const std::string& key, std::string_view json) const {
   const auto own = types.find({tool, key});
-  const std::string type(type_of_json(json));
-  return own == types.end() || !own->second.contains("string") || own->second.contains(type) ||
-         (type == "integer" && own->second.contains("number"));
+  return own == types.end() || !own->second.contains("string") || own->second.contains(std::string(type_of_json(json)));
 }
 
 void add_text_parameters(const JsonView& function, TextParameters& parameters) {
