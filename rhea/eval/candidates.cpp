@@ -76,7 +76,9 @@ bool names_training_file(const DatasetConfig& scored, const DatasetConfig& train
   const auto is_named = [&named](const SourceFile& file) { return lies_within(file.path, named); };
   const auto has_named_file = [&](const std::string& path) {
     bool has_it = lies_within(named, path);
-    failure_of([&] { has_it = has_it && std::ranges::any_of(dataset_files(trained, {path}), is_named); });
+    if (has_it) {
+      failure_of([&] { has_it = std::ranges::any_of(dataset_files(trained, {path}), is_named); });
+    }
     return has_it;
   };
   return scored.split == trained.split && std::ranges::any_of(trained.path, has_named_file);

@@ -27,7 +27,6 @@
 
 #include <algorithm>
 #include <array>
-#include <numeric>
 #include <unordered_map>
 #include <unordered_set>
 
@@ -42,14 +41,22 @@ bool has_same_columns(const DatasetConfig& a, const DatasetConfig& b) {
          std::ranges::is_permutation(outputs(a), outputs(b));
 }
 
-// Tells whether a model would read the same records in its own way.
+// Tells whether a model would read the same records in its own way. All models read pairs alike.
 bool has_other_prompts(const DatasetConfig& trained, DatasetConfig scored) {
-  const auto text = [](const DatasetConfig& dataset) { return read_prompt_template(dataset.prompt_template).hash(); };
+  if (scored.format.starts_with("preference")) {
+    return false;
+  }
+  if (has_prompt_template(trained) &&
+      read_prompt_template(trained.prompt_template).hash() != read_prompt_template(scored.prompt_template).hash()) {
+    return true;
+  }
   const bool has_other_map = std::exchange(scored.column_map, trained.column_map) != trained.column_map;
-  const std::optional<TableSpec> table =
-      trained.inputs != scored.inputs && is_table(trained) ? trained_table(trained) : std::nullopt;
-  return (has_prompt_template(trained) && text(trained) != text(scored)) || (table && has_table_columns(scored, *table)) ||
-         (has_other_map && !trained.column_map.empty() && has_mapped_columns(scored));
+  if (trained.inputs != scored.inputs && is_table(trained)) {
+    if (const std::optional<TableSpec> table = trained_table(trained); table && has_table_columns(scored, *table)) {
+      return true;
+    }
+  }
+  return has_other_map && !trained.column_map.empty() && has_mapped_columns(scored);
 }
 
 // Returns the size of the local files that are read for a path, a pattern or a sheet. Any other name may be on the hub, which is
@@ -231,8 +238,7 @@ std::vector<EvalConfig> on_validation_sets(const EvalConfig& config, const std::
         (!own.held_out && !has_same_files(own.dataset, first.dataset))) {
       fail_usage("{} and {} were validated on different data. Name the examples for both with dataset.path", *first_run, model);
     }
-    const bool has_pairs = own.dataset.format.starts_with("preference");  // which all models read alike
-    if (trained.is_finetune() && !is_run(model) && !has_pairs && has_other_prompts(trained.dataset, own.dataset)) {
+    if (trained.is_finetune() && !is_run(model) && has_other_prompts(trained.dataset, own.dataset)) {
       fail_usage("{} makes other prompts of this data than {}. Name the examples for both with dataset.path", model, *first_run);
     }
     if (has_same_columns(trained.dataset, own.dataset)) {
@@ -279,13 +285,14 @@ bool is_small_and_local(const DatasetConfig& dataset) {
 }
 
 void keep_table_rows(DatasetConfig& trained) {
-  const DatasetSpec* spec = nullptr;
-  if (is_table(trained) && !trained.path.empty() && is_small_and_local(trained)) {
-    failure_of([&] { spec = current_spec(trained); });  // whoever needs the files reports it
+  if (!is_table(trained) || trained.path.empty() || !is_small_and_local(trained)) {
+    return;
   }
-  if (spec != nullptr && spec->rows == nullptr) {
-    failure_of([&] { survey_dataset(trained); });
-  }
+  failure_of([&] {  // whoever needs the files reports it
+    if (const DatasetSpec* spec = current_spec(trained); spec != nullptr && spec->rows == nullptr) {
+      survey_dataset(trained);
+    }
+  });
 }
 
 Task RunExamples::trained(std::int64_t sample) const {
@@ -385,9 +392,12 @@ std::vector<bool> find_documents(const Task& task, const std::set<std::uint64_t>
 }
 
 Task without_examples(Task task, const std::vector<bool>& is_left_out) {
-  std::vector<std::int64_t> kept(task.size);
-  std::iota(kept.begin(), kept.end(), 0);
-  std::erase_if(kept, [&is_left_out](std::int64_t i) { return is_left_out.at(i); });
+  std::vector<std::int64_t> kept;
+  for (std::int64_t i = 0; i < task.size; ++i) {
+    if (!is_left_out.at(i)) {
+      kept.push_back(i);
+    }
+  }
   return with_examples(std::move(task), std::move(kept));
 }
 

@@ -1,7 +1,6 @@
 #include "rhea/eval/run_settings.h"
 
 #include "rhea/core/error.h"
-#include "rhea/core/failure.h"
 #include "rhea/core/log.h"
 #include "rhea/data/survey.h"
 #include "rhea/data/table/file_columns.h"
@@ -34,9 +33,11 @@ void detect_preference_pairs(EvalConfig& config) {
 }
 
 bool holds_plain_text(const DatasetConfig& dataset) {
-  std::string format;  // prompts have layouts that only their own format knows
-  failure_of([&] { format = resolve_format(dataset).format; });
-  return format == "text";
+  try {
+    return resolve_format(dataset).format == "text";
+  } catch (const InputError&) {
+    return false;  // prompts have layouts that only their own format knows
+  }
 }
 
 // A run on prompts takes its references from other columns than chats do, and its responses may be much longer than those.
