@@ -53,21 +53,18 @@ std::optional<std::vector<bool>> trained_examples_of(const Candidate& candidate)
 
 // Finds the rows of a table also under other columns, and in the training of the model's ancestors. Finds the exchanges of
 // chats also in the history of a training record.
-std::vector<bool> find_trained_rows(const Candidate& candidate) {
-  const TaskOrigin& origin = *candidate.task.origin;
-  const std::optional<TrainedExamples> recorded = recorded_examples(candidate.name, *origin.model->runs);
-  if ((!recorded && checkpoint_behind(candidate.name, *origin.model->runs).empty()) || candidate.task.kind == TaskKind::kText ||
-      origin.corpora.empty()) {
-    return std::vector<bool>(candidate.task.size);
+std::vector<bool> find_trained_rows(const Task& task, const TrainedExamples& record) {
+  const TaskOrigin& origin = *task.origin;
+  if (record.hashes.empty() || task.kind == TaskKind::kText || origin.corpora.empty()) {
+    return std::vector<bool>(task.size);
   }
-  const TrainedExamples record = recorded.value_or(TrainedExamples());
   std::set<std::uint64_t> trained;
   if (is_table(origin.dataset)) {
     trained = trained_documents({.corpora = origin.corpora, .options = {}}, record, {});
   } else if (origin.training != nullptr) {
     trained = leaked_documents(origin.corpora, origin.training->all.origin->corpora, record);
   }
-  return find_documents(candidate.task, trained);
+  return find_documents(task, trained);
 }
 
 // A folder may hold a test split beside the files that the run read.
@@ -90,13 +87,12 @@ void add_marks(const std::vector<bool>& more, std::vector<bool>& marks) {
 
 std::vector<bool> find_seen_examples(const Candidate& candidate, const DatasetConfig& scored) {
   const Task& task = candidate.task;
-  std::vector<bool> marks = find_trained_rows(candidate);
+  const TrainedExamples record = recorded_examples(candidate.name, *model_of(candidate).runs).value_or(TrainedExamples());
+  std::vector<bool> marks = find_trained_rows(task, record);
   if (const auto same = trained_examples_of(candidate)) {
     add_marks(*same, marks);
   }
-  const bool knows_examples =
-      !recorded_examples(candidate.name, *task.origin->model->runs).value_or(TrainedExamples()).hashes.empty();
-  if (!knows_examples && std::ranges::count(marks, true) == 0 &&
+  if (record.hashes.empty() && std::ranges::count(marks, true) == 0 &&
       names_training_file(scored, model_of(candidate).description.dataset)) {
     marks.flip();
   }
@@ -106,20 +102,39 @@ std::vector<bool> find_seen_examples(const Candidate& candidate, const DatasetCo
   return marks;
 }
 
-// If no example would be left, all are scored as training data.
-void drop_seen_examples(std::vector<Candidate>& candidates, const DatasetConfig& scored) {
+// Another of the runs may have trained on what one has held out.
+std::vector<bool> find_trained_held_out(const Candidate& candidate) {
+  const std::optional<std::vector<bool>> marks = trained_examples_of(candidate);
+  if (!marks && model_of(candidate).description.is_finetune()) {
+    log_warning("not checked: whether {} was trained on these examples, because it has no record of its own", candidate.name);
+  }
+  if (!spec_of(model_of(candidate).description.dataset).knows_trained_examples) {
+    log_warning("{}: {}", candidate.name, kUncheckedHeldOut);
+  }
+  return marks.value_or(std::vector<bool>(candidate.task.size));
+}
+
+// If no example of a named file would be left, all are scored as training data.
+void drop_trained_examples(std::vector<Candidate>& candidates, const EvalConfig& config) {
   std::vector<bool> is_trained(candidates.front().task.size);
   for (const Candidate& candidate : candidates) {
-    add_marks(find_seen_examples(candidate, scored), is_trained);
+    add_marks(config.held_out ? find_trained_held_out(candidate) : find_seen_examples(candidate, config.dataset), is_trained);
   }
   const auto count = std::ranges::count(is_trained, true);
+  const bool is_all = count == std::ssize(is_trained);
+  if (config.held_out && is_all) {
+    fail_usage("these runs have no held-out example in common that none was trained on. Name some with dataset.path");
+  }
   if (count == 0) {
     return;
   }
-  const bool is_all = count == std::ssize(is_trained);
-  warn_about("overlap", "{} was trained on {} of these {} examples, so they are {}",
-             candidates.size() == 1 ? candidates.front().name : "one of the models", count, is_trained.size(),
-             is_all ? "scored as training data, without a verdict" : "left out");
+  if (config.held_out) {
+    log_info("{} of {} held-out examples are left out, because one of the runs was trained on them", count, is_trained.size());
+  } else {
+    warn_about("overlap", "{} was trained on {} of these {} examples, so they are {}",
+               candidates.size() == 1 ? candidates.front().name : "one of the models", count, is_trained.size(),
+               is_all ? "scored as training data, without a verdict" : "left out");
+  }
   for (Candidate& candidate : candidates) {
     if (is_all) {
       TaskOrigin origin = *candidate.task.origin;
@@ -154,31 +169,6 @@ void drop_long_rows(std::vector<Candidate>& candidates, const EvalSection& eval)
   log_warning("{} of {} rows are left out, because they exceed the classifier's context", count, is_long.size());
   for (Candidate& candidate : candidates) {
     candidate.task = without_examples(std::move(candidate.task), is_long);
-  }
-}
-
-// Keeps the examples that all runs have held out.
-void drop_trained_examples(std::vector<Candidate>& candidates) {
-  std::vector<bool> is_trained(candidates.front().task.size);
-  for (const Candidate& candidate : candidates) {
-    if (const auto own = trained_examples_of(candidate)) {
-      add_marks(*own, is_trained);
-    } else if (model_of(candidate).description.is_finetune()) {
-      log_warning("not checked: whether {} was trained on these examples, because it has no record of its own", candidate.name);
-    }
-    if (!spec_of(model_of(candidate).description.dataset).knows_trained_examples) {
-      log_warning("{}: {}", candidate.name, kUncheckedHeldOut);
-    }
-  }
-  const auto count = std::ranges::count(is_trained, true);
-  if (count == std::ssize(is_trained)) {
-    fail_usage("these runs have no held-out example in common that none was trained on. Name some with dataset.path");
-  }
-  if (count > 0) {
-    log_info("{} of {} held-out examples are left out, because one of the runs was trained on them", count, is_trained.size());
-  }
-  for (Candidate& candidate : candidates) {
-    candidate.task = without_examples(std::move(candidate.task), is_trained);
   }
 }
 
@@ -423,11 +413,7 @@ std::vector<Candidate> build_candidates(const EvalConfig& config, std::vector<De
   }
   warn_of_unscored_texts(configs.front(), candidates.front().task);
   drop_long_rows(candidates, config.eval);
-  if (configs.front().held_out) {
-    drop_trained_examples(candidates);
-  } else {
-    drop_seen_examples(candidates, configs.front().dataset);
-  }
+  drop_trained_examples(candidates, configs.front());
   if (config.eval.with_base && candidates.size() == 1) {
     add_start(candidates, configs.front(), config.dataset);
   }
