@@ -33,12 +33,12 @@ std::string note_on_types(const TableSpec& schema, const std::vector<std::string
   return {};
 }
 
-std::string prediction_note(const Prediction& prediction, const std::string& about_outputs, const Confidence* confidence) {
+std::string prediction_note(const Prediction& prediction, const std::string& about_outputs) {
   if (!prediction.problem.empty()) {
     return "no response: " + prediction.problem;
   }
-  if (about_outputs.empty() && confidence != nullptr && !confidence->forced.empty()) {
-    return fmt::format("forced by a constraint: {}", fmt::join(confidence->forced, ", "));
+  if (about_outputs.empty() && prediction.confidence != nullptr && !prediction.confidence->forced.empty()) {
+    return fmt::format("forced by a constraint: {}", fmt::join(prediction.confidence->forced, ", "));
   }
   return about_outputs;
 }
@@ -124,9 +124,8 @@ void AddedColumns::add_outputs() {
   }
 }
 
-std::vector<std::optional<std::string>> AddedColumns::cells(const ScoredPrediction& scored) const {
+std::vector<std::optional<std::string>> AddedColumns::cells(const Prediction& prediction) const {
   const TrainedTask& task = rows_->reader().task();
-  const Prediction& prediction = scored.prediction();
   std::vector<std::optional<std::string>> row;
   const auto append = [&row](const std::string& text) { row.push_back(text.empty() ? std::nullopt : std::optional(text)); };
   if (has_response_) {
@@ -138,7 +137,7 @@ std::vector<std::optional<std::string>> AddedColumns::cells(const ScoredPredicti
     about_outputs = outputs ? note_on_types(task.table, *outputs) : "not a JSON object: " + prediction.response;
     std::ranges::for_each(outputs.value_or(std::vector<std::string>(task.table.outputs.size())), append);
   }
-  const Confidence* confidence = scored.confidence_.get();
+  const Confidence* confidence = prediction.confidence.get();
   if (task.has_confidence && confidence != nullptr) {
     append(probability_cell(confidence->response));
     if (task.calibration.is_raw()) {
@@ -149,19 +148,19 @@ std::vector<std::optional<std::string>> AddedColumns::cells(const ScoredPredicti
     }
   }
   row.resize(names_.size() - 1 - (has_reasoning_ ? 1 : 0) - (has_tools_ ? 1 : 0));
-  if (about_outputs.empty() && !has_reasoning_ && !scored.reasoning_.empty()) {
+  if (about_outputs.empty() && !has_reasoning_ && !prediction.reasoning.empty()) {
     about_outputs = "its reasoning is left out";
   }
   if (prediction.is_cut_off && prediction.problem.empty()) {
     append(cut_off_note(has_response_ ? names_.front() : "response"));
   } else {
-    append(prediction_note(prediction, about_outputs, confidence));
+    append(prediction_note(prediction, about_outputs));
   }
   if (has_reasoning_) {
-    append(scored.reasoning_);
+    append(prediction.reasoning);
   }
   if (has_tools_) {
-    append(scored.default_tools_);
+    append(prediction.default_tools);
   }
   return row;
 }

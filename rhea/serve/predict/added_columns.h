@@ -17,7 +17,7 @@ class AddedColumns {
   [[nodiscard]] CellType type(std::size_t column) const { return types_[column]; }
 
   // Returns a cell per column, or nothing where it has no value.
-  [[nodiscard]] std::vector<std::optional<std::string>> cells(const ScoredPrediction& scored) const;
+  [[nodiscard]] std::vector<std::optional<std::string>> cells(const Prediction& prediction) const;
 
  private:
   [[nodiscard]] bool is_taken(const std::string& name) const;

@@ -268,7 +268,7 @@ void PredictionFile::count(const PromptRow& row, const Prediction& prediction) {
   }
 }
 
-std::string PredictionFile::line_of(const PromptRow& row, const ScoredPrediction& prediction) const {
+std::string PredictionFile::line_of(const PromptRow& row, const Prediction& prediction) const {
   const AddedCells cells = added_->cells(prediction);
   if (path_.string().ends_with(".jsonl")) {
     return jsonl_line(row, *added_, cells);
@@ -284,11 +284,11 @@ std::string PredictionFile::line_of(const PromptRow& row, const ScoredPrediction
   return fmt::format("{}{}{}\r\n", header, csv_record(row, rows_->columns()), fmt::join(texts, ","));
 }
 
-void PredictionFile::append_scored(const std::vector<PromptRow>& rows, const std::vector<ScoredPrediction>& predictions) {
+void PredictionFile::append_scored(const std::vector<PromptRow>& rows, const std::vector<Prediction>& predictions) {
   std::string text;
   for (std::size_t i = 0; i < rows.size(); ++i) {
     text += line_of(rows[i], predictions[i]);
-    count(rows[i], predictions[i].prediction());
+    count(rows[i], predictions[i]);
   }
   commit(text);
 }

@@ -23,7 +23,7 @@ class PredictionFile {
   [[nodiscard]] std::int64_t rows_done() const { return progress_.rows; }
 
   // The batch is on disk when this returns. Warns of the first rows whose response is missing or cut off.
-  void append_scored(const std::vector<PromptRow>& rows, const std::vector<ScoredPrediction>& predictions);
+  void append_scored(const std::vector<PromptRow>& rows, const std::vector<Prediction>& predictions);
   // Moves the file into place, and logs the totals. Throws Error if no row has a response.
   void finish();
 
@@ -35,7 +35,7 @@ class PredictionFile {
   void resume();
   void count(const PromptRow& row, const Prediction& prediction);
   void commit(const std::string& text);
-  [[nodiscard]] std::string line_of(const PromptRow& row, const ScoredPrediction& prediction) const;
+  [[nodiscard]] std::string line_of(const PromptRow& row, const Prediction& prediction) const;
   [[nodiscard]] std::filesystem::path write_table() const;
 
   std::filesystem::path path_, folder_;

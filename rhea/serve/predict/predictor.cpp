@@ -94,22 +94,20 @@ AskedChat asked_chat(const std::string& json_schema, const PromptRow& row) {
           .json_schema = json_schema.empty() ? logged_schema_of_row(row) : json_schema};
 }
 
-std::optional<std::vector<ScoredPrediction>> predict_hosted(HostedClient& client, const std::string& json_schema,
-                                                            const std::vector<PromptRow>& rows,
-                                                            const std::function<void()>& on_row) {
+std::optional<std::vector<Prediction>> predict_hosted(HostedClient& client, const std::string& json_schema,
+                                                      const std::vector<PromptRow>& rows, const std::function<void()>& on_row) {
   std::vector<AskedChat> chats;
   std::ranges::transform(rows, std::back_inserter(chats), std::bind_front(asked_chat, json_schema));
   const auto replies = client.ask(chats, on_row);
   if (!replies) {
     return std::nullopt;
   }
-  std::vector<ScoredPrediction> predictions;
+  std::vector<Prediction> predictions;
   for (const ChatReply& reply : *replies) {
     const std::string& defect = rows[predictions.size()].defect;
-    predictions.emplace_back(
-        Prediction{.response = reply.problem.empty() ? response_with_calls(reply.response, reply.tool_calls) : "",
-                   .problem = defect.empty() ? reply.problem : defect,
-                   .is_cut_off = reply.is_cut_off});
+    predictions.push_back({.response = reply.problem.empty() ? response_with_calls(reply.response, reply.tool_calls) : "",
+                           .problem = defect.empty() ? reply.problem : defect,
+                           .is_cut_off = reply.is_cut_off});
   }
   return predictions;
 }
@@ -238,13 +236,13 @@ Request Predictor::request_of(const PromptRow& row, OpenRow& open) const {
   return request;
 }
 
-ScoredPrediction Predictor::finish_row(OpenRow& open, const Completion& completion) const {
+Prediction Predictor::finish_row(OpenRow& open, const Completion& completion) const {
   serve::ChoiceDecoder& decoder = open.decoder.value();  // NOLINT(bugprone-unchecked-optional-access)
   decoder.finish(completion.reason == FinishReason::kLength);
   const serve::Delta delta = decoder.take();
   if (!open.checked_schema.empty() && delta.tool_calls.empty() && delta.finish_reason != "length") {
     if (const std::string violation = schema_violation(open.checked_schema, delta.content); !violation.empty()) {
-      return ScoredPrediction({.response = "", .problem = fmt::format("it does not fit the logged schema ({})", violation)});
+      return {.response = "", .problem = fmt::format("it does not fit the logged schema ({})", violation)};
     }
   }
   std::shared_ptr<const Confidence> confidence;
@@ -253,13 +251,12 @@ ScoredPrediction Predictor::finish_row(OpenRow& open, const Completion& completi
                                .confidence(*model_->tokenizer, completion, /*is_greedy=*/config_.temperature == 0);
     confidence = std::make_shared<const Confidence>(task_->calibration.apply(raw));
   }
-  ScoredPrediction scored({.response = response_text(delta, task_->decoder.with_schema(json_schema_)),
-                           .problem = "",
-                           .is_cut_off = delta.finish_reason == "length"},
-                          confidence);
-  scored.reasoning_ = trimmed(delta.reasoning);
-  scored.default_tools_ = open.has_default_tools ? task_->source.tools : "";
-  return scored;
+  return {.response = response_text(delta, task_->decoder.with_schema(json_schema_)),
+          .problem = "",
+          .is_cut_off = delta.finish_reason == "length",
+          .reasoning = std::string(trimmed(delta.reasoning)),
+          .default_tools = open.has_default_tools ? task_->source.tools : "",
+          .confidence = confidence};
 }
 
 // Single rows, such as the turns of a chat, share an engine and so its prefix cache. Any other batch has its own.
@@ -274,19 +271,19 @@ std::unique_ptr<Engine> Predictor::engine_for(std::size_t rows) const {
   return std::make_unique<Engine>(*model_->model, options);
 }
 
-std::optional<std::vector<ScoredPrediction>> Predictor::predict_scored(const std::vector<PromptRow>& rows,
-                                                                       const std::function<void()>& on_row) const {
+std::optional<std::vector<Prediction>> Predictor::predict_scored(const std::vector<PromptRow>& rows,
+                                                                 const std::function<void()>& on_row) const {
   if (hosted_) {
     return predict_hosted(*hosted_, json_schema_, rows, on_row);
   }
-  std::vector<ScoredPrediction> predictions(rows.size());
+  std::vector<Prediction> predictions(rows.size());
   std::deque<OpenRow> open_rows(rows.size());
   std::unique_ptr<Engine> engine = engine_for(rows.size());
   const auto try_row = [&](std::size_t i, const std::function<void()>& action) {
     try {
       action();
     } catch (const InputError& error) {
-      predictions[i] = ScoredPrediction({.response = "", .problem = error.what()});
+      predictions[i] = {.response = "", .problem = error.what()};
       on_row();
     }
   };

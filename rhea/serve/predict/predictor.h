@@ -19,23 +19,9 @@ struct Prediction {
   std::string response;  // without reasoning; tool calls as a JSON list, or with a text beside them as a list of one message
   std::string problem;   // why the row has no response; empty if it has
   bool is_cut_off = false;
-};
-
-class ScoredPrediction {
- public:
-  explicit ScoredPrediction(Prediction prediction = {}, std::shared_ptr<const Confidence> confidence = nullptr)
-      : prediction_(std::move(prediction)), confidence_(std::move(confidence)) {}
-
-  [[nodiscard]] const Prediction& prediction() const { return prediction_; }
-
- private:
-  friend class AddedColumns;
-  friend class Predictor;
-
-  Prediction prediction_;
-  std::string reasoning_;
-  std::string default_tools_;                     // if the prompt has those of the model
-  std::shared_ptr<const Confidence> confidence_;  // null without a response, or if no column needs it
+  std::string reasoning = {};
+  std::string default_tools = {};                     // if the prompt has those of the model
+  std::shared_ptr<const Confidence> confidence = {};  // null without a response, or if no column needs it
 };
 
 class Predictor {
@@ -46,8 +32,8 @@ class Predictor {
 
   // Returns nothing if the program was asked to stop. A batch of several rows depends on no earlier batch, so a resumed
   // run has the same responses. on_row is called for each row that is done.
-  std::optional<std::vector<ScoredPrediction>> predict_scored(const std::vector<PromptRow>& rows,
-                                                              const std::function<void()>& on_row) const;
+  std::optional<std::vector<Prediction>> predict_scored(const std::vector<PromptRow>& rows,
+                                                        const std::function<void()>& on_row) const;
 
   // Logs the first prompt.
   void show_prompt(const PromptRows& rows) const;
@@ -56,7 +42,7 @@ class Predictor {
   struct OpenRow;
   [[nodiscard]] std::unique_ptr<Engine> engine_for(std::size_t rows) const;
   [[nodiscard]] std::string prompt_text(const PromptRow& row) const;
-  ScoredPrediction finish_row(OpenRow& open, const Completion& completion) const;
+  Prediction finish_row(OpenRow& open, const Completion& completion) const;
   Request request_of(const PromptRow& row, OpenRow& open) const;
 
   PredictConfig config_;

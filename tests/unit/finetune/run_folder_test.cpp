@@ -238,8 +238,8 @@ TEST_F(UsedFolder, ATableRunPredictsItsOutputsBesideTheUsersLabels) {
   const auto confidence = std::make_shared<Confidence>(
       Confidence{.response = 0.12345678, .fields = {{.name = "team", .value = 0.5}, {.name = "n", .value = 0.25}}});
   rows.for_each_batch(0, 2, [&](const std::vector<PromptRow>& batch) {
-    file.append_scored(batch, {ScoredPrediction({.response = R"({"n": 4, "team": "post"})", .problem = ""}, confidence),
-                               ScoredPrediction({.response = "{", .problem = "", .is_cut_off = true})});
+    file.append_scored(batch, {{.response = R"({"n": 4, "team": "post"})", .problem = "", .confidence = confidence},
+                               {.response = "{", .problem = "", .is_cut_off = true}});
     return true;
   });
   file.finish();

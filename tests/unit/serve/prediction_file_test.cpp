@@ -26,7 +26,7 @@ class Predictions : public ::testing::Test {
     PredictionFile file(config_, "", rows);
     std::size_t saved = 0;
     rows.for_each_batch(file.rows_done(), 1, [&](const std::vector<PromptRow>& batch) {
-      file.append_scored(batch, {ScoredPrediction({.response = responses[saved], .problem = batch.front().defect})});
+      file.append_scored(batch, {{.response = responses[saved], .problem = batch.front().defect}});
       return ++saved < responses.size();
     });
     if (file.rows_done() < rows.size()) {
@@ -139,8 +139,7 @@ TEST_F(Predictions, DoubtfulPromptsAreReported) {
   report_on(R"({"prompt": "Hi", "tools": [{"type": "function", "function": {"name": "f"}}]})");
   const PromptRows rows(config_);
   rows.for_each_batch(0, 1, [&](const std::vector<PromptRow>& batch) {
-    expect_has(Predictor(config_, "", at::kCPU, rows).predict_scored(batch, [] {})->front().prediction().problem,
-               "leaves them out");
+    expect_has(Predictor(config_, "", at::kCPU, rows).predict_scored(batch, [] {})->front().problem, "leaves them out");
     return false;
   });
   config_.system = "Be brief";
