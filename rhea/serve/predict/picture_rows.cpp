@@ -1,6 +1,5 @@
 #include "rhea/serve/predict/picture_rows.h"
 
-#include "rhea/core/json_string.h"
 #include "rhea/core/log.h"
 #include "rhea/core/pictures/picture_format.h"
 #include "rhea/data/files/expand_pattern.h"
@@ -20,24 +19,6 @@ namespace rhea {
 namespace {
 
 namespace fs = std::filesystem;
-
-class PictureRow : public RecordReader {
- public:
-  PictureRow(fs::path path, std::string column) : path_(std::move(path)), column_(std::move(column)) {}
-
-  bool next(std::string& json) override {
-    json = fmt::format("{{{}:{}}}", json_string(column_), json_string(path_.string()));
-    return !std::exchange(is_read_, true);
-  }
-
-  // It has no folder, so that the path starts in the working directory.
-  [[nodiscard]] std::string place() const override { return path_.filename().string(); }
-
- private:
-  fs::path path_;
-  std::string column_;
-  bool is_read_ = false;
-};
 
 void add_files_within(const fs::path& path, std::set<fs::path>& files) {
   std::error_code error;
@@ -118,10 +99,6 @@ std::string column_of_picture_files(const TrainedTask& task) {
   }
   log_warning(R"(each prompt is only a picture. To ask a question about it, name a table with the columns "image" and "prompt")");
   return "image";
-}
-
-std::unique_ptr<RecordReader> open_picture_row(const SourceFile& file, const std::string& column) {
-  return std::make_unique<PictureRow>(file.path, column);
 }
 
 }  // namespace rhea

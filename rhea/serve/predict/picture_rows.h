@@ -17,7 +17,4 @@ void reject_skipped_pictures(const std::vector<std::string>& paths);
 // Returns the column that holds the file's path. Throws UsageError if a picture alone is no prompt for the model.
 std::string column_of_picture_files(const TrainedTask& task);
 
-// Returns one row, with the file's path in that column.
-std::unique_ptr<RecordReader> open_picture_row(const SourceFile& file, const std::string& column);
-
 }  // namespace rhea

@@ -72,31 +72,32 @@ class LineRecords : public RecordReader {
   std::int64_t line_ = 0;
 };
 
-// A text file as one row with the columns "file" and "prompt".
-class FileRecord : public RecordReader {
+class SingleRecord : public RecordReader {
  public:
-  explicit FileRecord(const SourceFile& file) : path_(file.path.string()) {}
+  SingleRecord(std::string place, std::string json) : place_(std::move(place)), json_(std::move(json)) {}
 
   bool next(std::string& json) override {
-    if (std::exchange(is_read_, true)) {
-      return false;
-    }
-    InputBuffer input(open_byte_stream(path_));
-    std::string text;
-    for (input.skip_byte_order_mark(path_); input.refill(); input.use(input.rest().size())) {
-      text += input.rest();
-      require_row_size(text.size(), path_);
-    }
-    json = fmt::format(R"({{"file":{},"prompt":{}}})", json_string(path_), json_string(trimmed(text)));
-    return true;
+    json = std::exchange(json_, {});
+    return !json.empty();
   }
 
-  [[nodiscard]] std::string place() const override { return path_; }
+  [[nodiscard]] std::string place() const override { return place_; }
 
  private:
-  std::string path_;
-  bool is_read_ = false;
+  std::string place_;
+  std::string json_;
 };
+
+// Returns a text file as one row with the columns "file" and "prompt".
+std::string row_of_text_file(const std::string& path) {
+  InputBuffer input(open_byte_stream(path));
+  std::string text;
+  for (input.skip_byte_order_mark(path); input.refill(); input.use(input.rest().size())) {
+    text += input.rest();
+    require_row_size(text.size(), path);
+  }
+  return fmt::format(R"({{"file":{},"prompt":{}}})", json_string(path), json_string(trimmed(text)));
+}
 
 // Counts the blank rows inside a table, which its reader skips. An empty line of CSV is a row only if there is one column.
 struct BlankRows {
@@ -217,11 +218,13 @@ std::unique_ptr<RecordReader> PromptRows::open(const SourceFile& file,
   if (is_records(file.kind)) {
     return open_records(file, "", rules_, {.names = named_columns_, .on_row = on_row});
   }
-  if (!picture_column_.empty()) {
-    return open_picture_row(file, picture_column_);
+  const std::string path = file.path.string();
+  if (!picture_column_.empty()) {  // the place has no folder, so that the path starts in the working directory
+    const std::string row = fmt::format("{{{}:{}}}", json_string(picture_column_), json_string(path));
+    return std::make_unique<SingleRecord>(file.path.filename().string(), row);
   }
   if (per_file_) {
-    return only_utf8(std::make_unique<FileRecord>(file));
+    return only_utf8(std::make_unique<SingleRecord>(path, row_of_text_file(path)));
   }
   return only_utf8(std::make_unique<LineRecords>(file));
 }
