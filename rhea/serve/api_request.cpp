@@ -9,7 +9,6 @@
 #include "rhea/core/log.h"
 #include "rhea/core/text.h"
 #include "rhea/data/pictures/picture_records.h"
-#include "rhea/serve/model_resources.h"
 #include "rhea/serve/parameters.h"
 #include "rhea/serve/pictures/uploads.h"
 #include "rhea/serve/predict/trained_task.h"

@@ -13,7 +13,6 @@
 #include "rhea/pretrained/shared_weights.h"
 #include "rhea/pretrained/text_prompt.h"
 #include "rhea/serve/json.h"
-#include "rhea/serve/model_resources.h"
 #include "rhea/serve/predict/trained_task.h"
 
 #include <algorithm>
@@ -110,6 +109,28 @@ Request default_request(const Pretrained& source) {
 std::unique_ptr<Model> load_own_weights(const ServeConfig& config, const Pretrained& source, at::Device device) {
   const std::int64_t longest = std::visit([](const auto& args) { return args.max_seq_len; }, source.args);
   return load_for_inference(source, config.dtype, device, std::min(config.context, longest));
+}
+
+struct IntegerModel {
+  IntegerModel(std::shared_ptr<Model> loaded, std::string_view dtype) : model(std::move(loaded)), inference(*model, dtype) {}
+
+  std::shared_ptr<Model> model;
+  IntegerInference inference;
+};
+
+void choose_precision(ServedModel& served, std::string_view dtype) {
+  if (!infers_in_integers(dtype, *served.model)) {
+    if (dtype == "auto" && gains_from_int16(*served.model)) {
+      log_info("{}: the precision is float32, because there is too little memory for its weights in int16", served.name);
+    }
+    return;
+  }
+  const auto owner = std::make_shared<IntegerModel>(served.model, dtype);
+  if (!owner->inference.keeps_weights()) {
+    log_warning("{} runs slowly, because there is too little memory to keep its weights in {}", served.name, dtype);
+  }
+  log_info("{}: the precision is {}", served.name, integer_precision_name(dtype));
+  served.model = std::shared_ptr<Model>(owner, owner->model.get());
 }
 
 void start_engine(const ServeConfig& config, std::int64_t engines, ServedModel& served) {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "rhea/config/serve_config.h"
+#include "rhea/pretrained/described_model.h"
 #include "rhea/pretrained/pretrained.h"
 #include "rhea/serve/served_model.h"
 
@@ -13,5 +14,8 @@ namespace rhea::serve {
 // Loads serve.models and then their base models, each with an engine and an equal part of the KV cache. A base and its
 // adapters share one copy of the weights.
 std::vector<ServedModel> load_models(const ServeConfig& config, at::Device device);
+
+// Loads one model, with its tokenizer and its chat format.
+ServedModel load_described_model(const ServeConfig& config, const DescribedModel& model, at::Device device);
 
 }  // namespace rhea::serve

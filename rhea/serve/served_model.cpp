@@ -1,6 +1,7 @@
 #include "rhea/serve/served_model.h"
 
 #include "rhea/core/utf8.h"
+#include "rhea/inference/cache_size.h"
 #include "rhea/serve/api_error.h"
 
 #include <fmt/ranges.h>
@@ -37,6 +38,15 @@ std::vector<std::int32_t> encode_text(const ServedModel& model, std::string_view
     ids.insert(ids.begin(), *bos);
   }
   return ids;
+}
+
+std::string cache_limit_note(const ServedModel& served) {
+  if (!served.engine || served.engine->context() > served.context) {
+    return {};
+  }
+  const std::string why = why_context_is_short(*served.model, served.context);
+  return why.empty() ? ""
+                     : ": " + why + ". If serve.cache_mib is set, raise that instead: all served models and their bases share it";
 }
 
 bool exceeds_context(const ServedModel& model, std::string_view text) {

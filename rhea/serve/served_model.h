@@ -42,6 +42,9 @@ const ServedModel& find_model(std::span<const ServedModel> models, std::string_v
 // Encodes a text prompt, in which special tokens may be written out.
 std::vector<std::int32_t> encode_text(const ServedModel& model, std::string_view text, bool with_bos);
 
+// Returns what an error about a long prompt adds if the KV cache limits the context; else nothing.
+std::string cache_limit_note(const ServedModel& served);
+
 // Tells whether the text is sure to have more tokens than the model's context. Tokenizes little more than the context holds, in
 // pieces, so neither time nor memory grows with the text.
 bool exceeds_context(const ServedModel& model, std::string_view text);

@@ -16,7 +16,7 @@
 #include "rhea/inference/cache_size.h"
 #include "rhea/models/pictures/picture_inputs.h"
 #include "rhea/serve/choice_decoder.h"
-#include "rhea/serve/model_resources.h"
+#include "rhea/serve/load_models.h"
 #include "rhea/serve/predict/kept_model.h"
 #include "rhea/serve/predict/prompt_reader.h"
 #include "rhea/serve/predict/unfinished_output.h"

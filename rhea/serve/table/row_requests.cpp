@@ -8,7 +8,6 @@
 #include "rhea/data/sample_formats/record_fields.h"
 #include "rhea/data/table/table_example.h"
 #include "rhea/eval/model_use.h"
-#include "rhea/serve/model_resources.h"
 #include "rhea/serve/parameters.h"
 #include "rhea/serve/pictures/uploads.h"
 #include "rhea/serve/predict/trained_task.h"
