@@ -2,6 +2,7 @@
 #pragma once
 
 #include "rhea/chat/jinja/value.h"
+#include "rhea/chat/tool_calls.h"
 
 #include <cstdint>
 #include <string>
@@ -20,9 +21,9 @@ struct AskedChat {
 };
 
 struct ChatReply {
-  std::string response = {};    // without reasoning
-  std::string tool_calls = {};  // a JSON list; empty: none
-  std::string problem = {};     // why there is no usable response
+  std::string response = {};  // without reasoning
+  std::vector<ToolCall> tool_calls = {};
+  std::string problem = {};  // why there is no usable response
   bool is_cut_off = false;
   bool is_worth_repeating = false;  // the problem may pass, unlike a refusal
   bool is_outage = false;           // the network or the server has failed, which tells nothing about the model

@@ -1,7 +1,6 @@
 #include "rhea/eval/hosted/chat_reply.h"
 
 #include "rhea/chat/thought_marks.h"
-#include "rhea/core/json_string.h"
 #include "rhea/core/lower_case.h"
 #include "rhea/core/printable.h"
 #include "rhea/core/text.h"
@@ -44,7 +43,7 @@ ChatReply reply_with_calls(std::string text, const std::vector<ApiToolCall>& wri
   } catch (const Error& error) {
     return {.problem = error.what(), .is_worth_repeating = true};
   }
-  return {.response = std::move(text), .tool_calls = tool_calls_json(calls)};
+  return {.response = std::move(text), .tool_calls = std::move(calls)};
 }
 
 ChatReply misfit_reply(const std::string& text, std::string_view what) {
@@ -100,14 +99,6 @@ ChatReply read_chat_reply(const AskedChat& chat, const ApiReply& reply) {
     return reply_under_schema(text, chat.json_schema);
   }
   return chat.labels.empty() ? ChatReply{.response = text} : reply_among_labels(text, chat.labels);
-}
-
-std::string tool_calls_json(const std::vector<ToolCall>& calls) {
-  std::vector<std::string> written(calls.size());
-  std::ranges::transform(calls, written.begin(), [](const ToolCall& call) {
-    return fmt::format(R"({{"name":{},"arguments":{}}})", json_string(call.name), call.arguments);
-  });
-  return fmt::format("[{}]", fmt::join(written, ","));
 }
 
 }  // namespace rhea

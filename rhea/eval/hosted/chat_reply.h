@@ -1,7 +1,6 @@
 // Decides what a hosted model's reply is worth as the response to a chat.
 #pragma once
 
-#include "rhea/chat/tool_calls.h"
 #include "rhea/eval/asked_chat.h"
 #include "rhea/hub/api_reply.h"
 
@@ -10,8 +9,5 @@ namespace rhea {
 // The result has a problem unless the reply was cut off within its answer, or has ended normally and fits the chat's schema or
 // labels. JSON loses its code fence, and a label is spelled as the chat's.
 ChatReply read_chat_reply(const AskedChat& chat, const ApiReply& reply);
-
-// Returns a JSON list of names and arguments.
-std::string tool_calls_json(const std::vector<ToolCall>& calls);
 
 }  // namespace rhea

@@ -167,13 +167,7 @@ Outcome outcome_of_reply(const Candidate& candidate, const Judge& judge, std::in
   if (const std::size_t length = reasoning_length(outcome.text); length > 0) {  // as response_text() reads the reference
     outcome.text = std::string(trimmed(std::string_view(outcome.text).substr(length)));
   }
-  if (!reply.tool_calls.empty()) {
-    std::string calls = reply.tool_calls;
-    JsonParser parser;
-    for (const JsonView& call : parser.parse(candidate.name, calls).items()) {
-      outcome.text += write_tool_calls({{.name = std::string(call["name"].string()), .arguments = call["arguments"].to_json()}});
-    }
-  }
+  outcome.text += write_tool_calls(reply.tool_calls);
   outcome.is_cut_off = reply.is_cut_off;
   outcome.generated = candidate.tokenizer->encode(outcome.text);
   if (!reply.is_cut_off) {

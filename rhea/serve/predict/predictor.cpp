@@ -8,7 +8,6 @@
 #include "rhea/core/printable.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/core/text.h"
-#include "rhea/eval/hosted/chat_reply.h"
 #include "rhea/eval/hosted/hosted_client.h"
 #include "rhea/eval/matching/schema_check.h"
 #include "rhea/eval/scores/task_progress.h"
@@ -21,6 +20,7 @@
 #include "rhea/serve/predict/prompt_reader.h"
 #include "rhea/serve/predict/unfinished_output.h"
 
+#include <fmt/ranges.h>
 #include <algorithm>
 #include <deque>
 
@@ -51,18 +51,23 @@ void set_tool_options(const PromptRow& row, const std::string& default_tools, se
 }
 
 // Training reads both forms.
-std::string response_with_calls(std::string_view text, const std::string& calls) {
-  if (text.empty() || calls.empty()) {
-    return std::string(text) + calls;
+std::string response_with_calls(std::string_view text, const std::vector<ToolCall>& calls) {
+  if (calls.empty()) {
+    return std::string(text);
   }
-  return fmt::format(R"([{{"role":"assistant","content":{},"tool_calls":{}}}])", json_string(text), calls);
+  std::vector<std::string> written(calls.size());
+  std::ranges::transform(calls, written.begin(), [](const ToolCall& call) {
+    return fmt::format(R"({{"name":{},"arguments":{}}})", json_string(call.name), call.arguments);
+  });
+  const std::string list = fmt::format("[{}]", fmt::join(written, ","));
+  return text.empty() ? list : fmt::format(R"([{{"role":"assistant","content":{},"tool_calls":{}}}])", json_string(text), list);
 }
 
 std::string response_text(const serve::Delta& delta, const RowDecoder& decoder) {
   if (delta.tool_calls.empty()) {
     return decoder.response(delta.content, delta.finish_reason == "length");
   }
-  return response_with_calls(trimmed(delta.content), tool_calls_json(delta.tool_calls));
+  return response_with_calls(trimmed(delta.content), delta.tool_calls);
 }
 
 std::string logged_schema_of_row(const PromptRow& row) {
