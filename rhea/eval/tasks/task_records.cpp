@@ -14,6 +14,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <functional>
 #include <map>
 
 namespace rhea {
@@ -174,67 +175,54 @@ class RecordTemplates {
   std::string answer_field_;  // or another expression
 };
 
-class TaskRecordReader {
- public:
-  TaskRecordReader(const DatasetConfig& dataset, const TaskConfig& task) : templates_(dataset, task) {}
-
-  void read(const SourceFile& file, const ReadOptions& rules, const TableOptions& options) {
+void visit_task_rows(const DatasetConfig& dataset, const TaskConfig& task, const std::function<void(const JsonView&)>& visit) {
+  const auto names = names_in_tags(task.text + task.prompt + task.answer + fmt::to_string(fmt::join(task.choices, "")));
+  const ReadOptions rules = read_options(dataset);
+  const TableOptions options{.other_names = {names.begin(), names.end()}};
+  JsonParser parser;
+  for (const SourceFile& file : find_sources({.paths = dataset.path, .split = dataset.split, .subset = dataset.subset})) {
     if (!is_records(file.kind)) {
       fail_usage("{}: the templates of [task] need records with fields, such as JSONL, CSV or Parquet", file.path.string());
     }
     const auto reader = open_records(file, "", rules, options);
-    JsonParser parser;
     for (std::string json; reader->next(json);) {
       const std::string place = reader->place();
       json = reader->stored(json);
-      add(parser.parse(place, json));
+      visit(parser.parse(place, json));
     }
     for (const std::string& warning : reader->warnings()) {
       log_warning("{}", warning);
     }
   }
-
-  std::vector<TaskRecord> finish(const TaskConfig& task) && {
-    for (const auto& [defect, places] : skipped_) {
-      log_warning("{} of {} examples: skipped, because {} (see {})", places.size(), rows_, defect, places.front());
-    }
-    if (!task.choices.empty()) {
-      const std::string expression = only_expression(task.answer);
-      resolve_gold_choices(records_, sources_, expression.empty() ? "answer" : expression);
-    }
-    return std::move(records_);
-  }
-
- private:
-  void add(const JsonView& row) {
-    ++rows_;
-    if (const std::string defect = templates_.defect(row); !defect.empty()) {
-      skipped_[defect].push_back(row.file());
-      return;
-    }
-    try {
-      records_.push_back(templates_.render(row, sources_.emplace_back(ChoiceSource{.place = row.file()})));
-    } catch (const Error& error) {
-      fail("{}: {}; the record has {}", row.file(), error.what(), list_fields(row));
-    }
-  }
-
-  RecordTemplates templates_;
-  std::vector<TaskRecord> records_;
-  std::vector<ChoiceSource> sources_;
-  std::map<std::string, std::vector<std::string>> skipped_;  // the places of each defect
-  std::int64_t rows_ = 0;
-};
+}
 
 }  // namespace
 
 std::vector<TaskRecord> read_task_records(const DatasetConfig& dataset, const TaskConfig& task) {
-  TaskRecordReader reader(dataset, task);
-  const auto names = names_in_tags(task.text + task.prompt + task.answer + fmt::to_string(fmt::join(task.choices, "")));
-  for (const SourceFile& file : find_sources({.paths = dataset.path, .split = dataset.split, .subset = dataset.subset})) {
-    reader.read(file, read_options(dataset), {.other_names = {names.begin(), names.end()}});
+  const RecordTemplates templates(dataset, task);
+  std::vector<TaskRecord> records;
+  std::vector<ChoiceSource> sources;
+  std::map<std::string, std::vector<std::string>> skipped;  // the places of each defect
+  std::int64_t rows = 0;
+  visit_task_rows(dataset, task, [&](const JsonView& row) {
+    ++rows;
+    if (const std::string defect = templates.defect(row); !defect.empty()) {
+      skipped[defect].push_back(row.file());
+      return;
+    }
+    try {
+      records.push_back(templates.render(row, sources.emplace_back(ChoiceSource{.place = row.file()})));
+    } catch (const Error& error) {
+      fail("{}: {}; the record has {}", row.file(), error.what(), list_fields(row));
+    }
+  });
+  for (const auto& [defect, places] : skipped) {
+    log_warning("{} of {} examples: skipped, because {} (see {})", places.size(), rows, defect, places.front());
   }
-  std::vector<TaskRecord> records = std::move(reader).finish(task);
+  if (!task.choices.empty()) {
+    const std::string expression = only_expression(task.answer);
+    resolve_gold_choices(records, sources, expression.empty() ? "answer" : expression);
+  }
   if (records.empty()) {
     fail_usage("{}: there are no records", fmt::join(dataset.path, ", "));
   }
