@@ -85,16 +85,6 @@ void warn_of_other_prompts(const DatasetConfig& dataset, const Pretrained& sourc
   }
 }
 
-// Frames the examples as the run did, so that the scores are those of its own evaluation.
-Task held_out_task(const Dataset& dataset, DataLoaderOptions options, const Tokenizer& tokenizer, const ScoringConfig& config,
-                   const std::vector<std::int32_t>& end_tokens, const DocumentScoring& scoring) {
-  options.bos_id = dataset.framing.add_bos ? tokenizer.bos_id() : std::nullopt;
-  options.eos_id = dataset.framing.add_eos ? tokenizer.eos_id() : std::nullopt;
-  Task task = document_task(dataset.corpora, options, tokenizer, config, end_tokens, scoring);
-  task.dataset += " (held out)";
-  return task;
-}
-
 Task build_corpus_task(const EvalConfig& config, const Pretrained& source, const Tokenizer& tokenizer, bool splits = true) {
   if (config.task.few_shot > 0 || config.task.chat || !config.task.description.empty()) {
     fail_usage("task.few_shot, task.chat and task.description need task.prompt and task.answer");
@@ -125,8 +115,12 @@ Task build_corpus_task(const EvalConfig& config, const Pretrained& source, const
   }
   DocumentScoring scoring = document_scoring(config.dataset, tokenizer);
   scoring.framing = config.held_out ? TextFraming::kLoader : TextFraming::kLmEval;
-  Task task = config.held_out ? held_out_task(dataset, options, tokenizer, config.eval, end_tokens, scoring)
-                              : document_task(dataset.corpora, options, tokenizer, config.eval, end_tokens, scoring);
+  if (config.held_out) {  // framed as the run did, so that the scores are those of its own evaluation
+    options.bos_id = dataset.framing.add_bos ? tokenizer.bos_id() : std::nullopt;
+    options.eos_id = dataset.framing.add_eos ? tokenizer.eos_id() : std::nullopt;
+  }
+  Task task = document_task(dataset.corpora, options, tokenizer, config.eval, end_tokens, scoring);
+  task.dataset += config.held_out ? " (held out)" : "";
   log_identical_pairs(dataset.corpora, options);
   task.matching = std::move(matching);
   end_responses_with_text(task, end.text);

@@ -71,9 +71,9 @@ RowDecoder RowDecoder::of_table(const TableSpec& table, bool constrains_copies, 
   return decoder;
 }
 
-RowDecoder RowDecoder::of_model(const DatasetConfig& trained, bool constrains_copies) {
+RowDecoder RowDecoder::of_model(const DatasetConfig& trained) {
   const std::optional<TableSpec> table = trained_table(trained);
-  return table ? of_table(*table, constrains_copies && trained.constrain_copies, spec_of(trained)) : RowDecoder();
+  return table ? of_table(*table, trained.constrain_copies, spec_of(trained)) : RowDecoder();
 }
 
 RowDecoder RowDecoder::with_schema(const std::string& given) const {

@@ -43,7 +43,7 @@ struct RowDecoder {
 
   static RowDecoder of_table(const TableSpec& table, bool constrains_copies, const DatasetSpec& spec = {});
   // Takes the dataset of a Description.
-  static RowDecoder of_model(const DatasetConfig& trained, bool constrains_copies = true);
+  static RowDecoder of_model(const DatasetConfig& trained);
   // Replaces the table's constraints and length by a user's schema, if that is not empty.
   [[nodiscard]] RowDecoder with_schema(const std::string& given) const;
 

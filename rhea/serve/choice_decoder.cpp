@@ -103,7 +103,7 @@ void ChoiceDecoder::finish(bool hit_length_limit) {
     delta_.content += options_.row->rewrites_content() ? row_text_ : "";
   }
   if (tools_) {
-    ToolCallParser::Rest rest = tools_->finish();
+    ToolCallResponse rest = tools_->finish();
     add_content(rest.content);
     delta_.tool_calls = std::move(rest.calls);
   }

@@ -60,14 +60,14 @@ std::string ToolCallParser::release(const std::string& content) {
   return has_content_ ? std::exchange(blank_, {}) : "";
 }
 
-ToolCallParser::Rest ToolCallParser::finish() {
+ToolCallResponse ToolCallParser::finish() {
   const std::string held = is_opening_ ? std::exchange(opening_, {}) : markers_.take_rest();
   const auto is_offered = [&](const ToolCall& call) { return std::ranges::count(tool_names_, call.name) > 0; };
-  const Rest rest =
-      is_arguments_only_ ? as_call(tool_names_.front(), held) : format_->read_calls(held, text_parameters_).value_or(Rest());
+  const ToolCallResponse rest = is_arguments_only_ ? as_call(tool_names_.front(), held)
+                                                   : format_->read_calls(held, text_parameters_).value_or(ToolCallResponse());
   const bool is_plain_json =
       is_opening_ && !((rest.content.empty() || !held.starts_with('{')) && std::ranges::all_of(rest.calls, is_offered));
-  return rest.calls.empty() || is_plain_json ? Rest{.content = blank_ + held, .calls = {}} : rest;
+  return rest.calls.empty() || is_plain_json ? ToolCallResponse{.content = blank_ + held, .calls = {}} : rest;
 }
 
 }  // namespace rhea::serve

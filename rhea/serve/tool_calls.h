@@ -10,8 +10,6 @@
 
 namespace rhea::serve {
 
-using rhea::ToolCall;
-
 class ToolCallParser {
  public:
   // Bare JSON counts as a call only if it names one of the tools, and so does any other call without a mark. The format must
@@ -25,9 +23,8 @@ class ToolCallParser {
   // Returns the text that is content for certain. Holds back everything from the start of a possible call.
   std::string push(std::string_view text);
 
-  using Rest = ToolCallResponse;
   // Parses what was held back. If any call in it is malformed or cut off, all of it is content.
-  Rest finish();
+  ToolCallResponse finish();
 
  private:
   std::string release(const std::string& content);

@@ -15,7 +15,7 @@ void expect_parsed(std::string_view text, std::string_view content, const std::v
     for (std::size_t start = 0; start < text.size(); start += piece) {
       streamed += parser.push(text.substr(start, piece));
     }
-    const ToolCallParser::Rest rest = parser.finish();
+    const ToolCallResponse rest = parser.finish();
     ASSERT_EQ(streamed + rest.content, content) << text << " in pieces of " << piece;
     ASSERT_EQ(rest.calls, calls) << text << " in pieces of " << piece;
   }
