@@ -5,6 +5,7 @@
 #include "rhea/data/table/response_lines.h"
 #include "rhea/distributed/world.h"
 #include "rhea/eval/tasks/answers.h"
+#include "rhea/eval/tasks/record_tools.h"
 #include "rhea/finetune/grpo/episodes/episode_player.h"
 #include "rhea/finetune/grpo/episodes/measure_policy.h"
 #include "rhea/finetune/grpo/episodes/sampling_steps.h"
@@ -56,13 +57,20 @@ std::vector<Rollout> merge_groups(std::vector<Rollout> first, std::vector<Rollou
 
 // The KV cache gets the memory that the plan has for activations: the two never exist at once.
 RolloutOptions rollout_options(const GrpoSection& config, const Pretrained& base, const RunContext& run) {
-  return {.max_new_tokens = config.max_new_tokens,
-          .temperature = config.temperature,
-          .end_tokens = base.end_tokens,
-          .engine = {.max_requests = config.rollout_batch_size,
-                     .idle_tokens = run.config.training.seq_len,
-                     .vocab_size = run.tokenizer.vocab_size()},
-          .format = document_scoring(run.config.dataset, run.tokenizer).format};
+  const DocumentScoring scoring = document_scoring(run.config.dataset, run.tokenizer);
+  RolloutOptions options{.max_new_tokens = config.max_new_tokens,
+                         .temperature = config.temperature,
+                         .end_tokens = base.end_tokens,
+                         .engine = {.max_requests = config.rollout_batch_size,
+                                    .idle_tokens = run.config.training.seq_len,
+                                    .vocab_size = run.tokenizer.vocab_size()},
+                         .format = scoring.format};
+  if (scoring.tools != nullptr) {
+    options.tools_of = [tools = scoring.tools, corpora = run.state.loader.corpora()](const ExampleRecord& record) {
+      return tools->of_document(*corpora.at(record.corpus), record.document);
+    };
+  }
+  return options;
 }
 
 const GrpoSection& rollouts_of(const FinetuneConfig& config) {
