@@ -148,6 +148,7 @@ CORNERS = """
 {{ [1, 'a', "it's", 'q"q', none, true, {'k': (1,)}, (1, 2)] }} {{ ['a\\n\\t\\\\', 'é\\x07\\u200b'] }}
 {{ 'abc'[1] }}{{ 'abc'[-1] }}{{ 'abcdef'[::2] }}{{ 'abcdef'[4:1:-1] }}{{ [1,2,3][1:] }}{{ [1,2,3][-1] }}{{ 'äöü'[1:] }}{{ 'abc'[5] is undefined }}{{ [1][1] is undefined }}
 {{ 1 < 2 }} {{ 2 >= 3 }} {{ 'a' in 'abc' }} {{ 1 not in [2] }} {{ 'k' in {'k': 1} }} {{ 1 == true }} {{ 'a' ~ 1 ~ none ~ missing }} {{ 'a' * 3 }} {{ [1] * 2 }}
+{% set d = {512: 'a', 64: 'b', '64': 'c'} %}{{ d }} {{ d[64] }}{{ d['64'] }}{{ d[1] }}{{ d.get(512) }} {{ 64 in d }} {{ d | list }} {{ {512: 1, 64: 2} | dictsort }} {{ d | tojson }}
 {{ (1, 2) + (3,) }} {{ [1] + [2] }} {{ 'x' if false }} {{ 1 if missing else 2 }} {{ missing or 'z' }} {{ '' and 1 }} {{ not missing }}
 {%- for a, b in {'x': 1, 'y': 2}.items() %} {{ loop.index }}{{ loop.revindex }}{{ a }}{{ b }}{{ loop.previtem is defined }}{{ loop.first }}{{ loop.last }}{% endfor %}
 {% for x in [1, 2, 3, 4] if x % 2 == 0 %}{{ x }}{{ loop.length }}{% endfor %}{% for x in missing %}{% else %}empty{% endfor %}

@@ -123,7 +123,7 @@ const std::vector<Builtin>& dictionary_methods() {
        {"self", "key", "default"},
        2,
        [](Run&, B a) -> Value {
-         const Value* found = a[1].is_string() ? a[0].dictionary()->find(*a[1].string()) : nullptr;
+         const Value* found = a[0].dictionary()->find(Dictionary::stored_key(a[1]));
          return found != nullptr ? *found : a.has(2) ? a[2] : Value();
        }},
       {"items", {"self"}, 1, [](Run& run, B a) { return Value::sequence(SequenceKind::kView, pairs_of(run, a[0])); }},
@@ -252,7 +252,7 @@ std::vector<Value> pairs_of(Run& run, const Value& dictionary) {
   run.work(dictionary.weight());  // keys are copied
   std::vector<Value> pairs;
   for (const auto& [key, value] : dictionary.dictionary()->items) {
-    pairs.push_back(Value::sequence(SequenceKind::kTuple, {key, value}));
+    pairs.push_back(Value::sequence(SequenceKind::kTuple, {Dictionary::given_key(key), value}));
   }
   return pairs;
 }
@@ -267,6 +267,24 @@ Value attribute(const Value& value, std::string_view name) {
   return found ? *found : missing(value, name);
 }
 
+Value queue_method(const Value& owner, const std::string& name, const std::string& method) {
+  auto* space = owner.shared<Namespace>();
+  if (space == nullptr || attribute(owner, name).kind() != "list") {
+    return attribute(attribute(owner, name), method);
+  }
+  const auto call = [space, name, pops = method == "pop"](Run& run, const Arguments& given) {
+    std::vector<Value> items = run.iterate(space->values.at(name));
+    if (given.positional.size() != 1 || (pops && (to_integer(given.positional[0]) != 0 || items.empty()))) {
+      refuse("a list can change only by append(item), or by pop(0) if it has items");
+    }
+    Value taken = pops ? items.front() : Value();
+    pops ? items.erase(items.begin()) : items.insert(items.end(), given.positional[0]);
+    space->values[name] = Value::list(std::move(items));
+    return taken;
+  };
+  return Value::Variant(std::make_shared<const Callable>(Callable{call}));
+}
+
 Value item(Run& run, const Value& value, const Value& key) {
   require_defined(value);
   if (const auto index = to_integer(key); index && (value.is_string() || value.is_list_or_tuple())) {
@@ -275,7 +293,7 @@ Value item(Run& run, const Value& value, const Value& key) {
     return !found.truth() ? missing(value, std::to_string(*index)) : found.is_string() ? found : found.sequence()->items[0];
   }
   if (!key.is_string()) {
-    return missing(value, key.kind());
+    return named_item(value, Dictionary::stored_key(key)).value_or(missing(value, key.kind()));
   }
   auto found = named_item(value, *key.string());
   if (!found) {

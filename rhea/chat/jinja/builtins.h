@@ -26,6 +26,8 @@ bool less(const Value& left, const Value& right);
 Value attribute(const Value& value, std::string_view name);
 Value item(Run& run, const Value& value, const Value& key);
 Value slice(Run& run, const Value& value, const std::array<Value, 3>& bounds);
+// owner.name.append and owner.name.pop, which llama.cpp's templates use on a namespace's list. The namespace gets a new list.
+Value queue_method(const Value& owner, const std::string& name, const std::string& method);
 
 std::vector<Value> pairs_of(Run& run, const Value& dictionary);  // (key, value)
 

@@ -309,11 +309,11 @@ class ExpressionParser {
       std::vector<std::pair<std::string, Value>> values;
       for (const auto& [key, item] : items) {
         const Value name = key->evaluate(scope);
-        if (!name.is_string()) {
-          refuse("the keys of a dictionary must be strings, not {}", name.kind());
+        if (!name.is_string() && name.kind() != "int") {
+          refuse("the keys of a dictionary must be strings or integers, not {}", name.kind());
         }
         scope.run.work(name.weight());
-        values.emplace_back(*name.string(), item->evaluate(scope));
+        values.emplace_back(Dictionary::stored_key(name), item->evaluate(scope));
       }
       return Value::dictionary(std::move(values));
     });
@@ -326,12 +326,20 @@ class ExpressionParser {
         node = make(token->line, [node, index](Scope& scope) { return item(scope.run, node->evaluate(scope), index); });
       } else if (token->is(".")) {
         const std::string& name = tokens_.expect(TokenKind::kName, "a name behind the dot").text;
-        node = make(token->line, [node, name](Scope& scope) { return attribute(node->evaluate(scope), name); });
+        node = member(node, name, token->line);
       } else {
         node = token->is("[") ? subscript(node, token->line) : call(node, token->line);
       }
     }
     return node;
+  }
+
+  Node member(Node owner, const std::string& name, int line) {
+    if ((tokens_.following().is("append") || tokens_.following().is("pop")) && tokens_.skip(".")) {
+      const std::string& method = tokens_.next().text;
+      return make(line, [owner, name, method](Scope& scope) { return queue_method(owner->evaluate(scope), name, method); });
+    }
+    return make(line, [owner, name](Scope& scope) { return attribute(owner->evaluate(scope), name); });
   }
 
   Node subscript(Node object, int line) {

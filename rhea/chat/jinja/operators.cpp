@@ -131,7 +131,7 @@ bool contains(Run& run, const Value& container, const Value& value) {
     return find_bytes(*text, *value.string()) != std::string_view::npos;
   }
   if (const Dictionary* dictionary = container.dictionary()) {
-    return value.is_string() && dictionary->find(*value.string()) != nullptr;
+    return dictionary->find(Dictionary::stored_key(value)) != nullptr;
   }
   const std::vector<Value> items = run.iterate(container);
   return std::any_of(items.begin(), items.end(), [&](const Value& item) { return equal(item, value); });

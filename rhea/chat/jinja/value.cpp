@@ -126,6 +126,14 @@ const Value* Dictionary::find(std::string_view key) const {
   return place == items.size() ? nullptr : &items[place].second;
 }
 
+std::string Dictionary::stored_key(const Value& key) {
+  return key.is_string() ? *key.string() : "\xff" + (to_integer(key) ? std::to_string(*to_integer(key)) : "");
+}
+
+Value Dictionary::given_key(const std::string& stored) {
+  return stored.starts_with('\xff') ? Value(std::int64_t{std::stoll(stored.substr(1))}) : Value(stored);
+}
+
 void require_defined(const Value& value) {
   if (const auto* undefined = value.get_if<Undefined>()) {
     refuse("{}", *undefined->why);
@@ -189,7 +197,7 @@ std::vector<Value> iterate(const Value& value) {
     }
   } else if (const Dictionary* dictionary = value.dictionary()) {
     for (const auto& item : dictionary->items) {
-      items.emplace_back(item.first);
+      items.push_back(Dictionary::given_key(item.first));
     }
   } else if (const std::string* text = value.string()) {
     for_each_character(*text, [&](const Character& character) { items.emplace_back(character.bytes); });

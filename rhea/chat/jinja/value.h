@@ -130,6 +130,10 @@ struct Dictionary : Container {
   std::unordered_map<std::string_view, std::size_t> places;  // in `items`, whose strings it points to
 
   const Value* find(std::string_view key) const;  // null if there is no such key
+
+  // A key is a string or an integer. An integer is stored behind a byte that UTF-8 lacks, and other values match no key.
+  static std::string stored_key(const Value& key);
+  static Value given_key(const std::string& stored);
 };
 
 // What namespace() returns, the one value that a template may change; also the variable `loop`.

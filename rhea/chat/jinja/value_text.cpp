@@ -95,8 +95,8 @@ std::string json_of(const Value& value, const JsonStyle& style, const std::strin
     std::ranges::sort(members, {}, &std::pair<std::string, Value>::first);
   }
   for (const auto& [key, item] : members) {
-    items.push_back(
-        fmt::format("{}{}{}{}", inner, json_quoted(key, style.ensure_ascii), style.key_separator, json_of(item, style, inner)));
+    const std::string name = json_quoted(to_text(Dictionary::given_key(key)), style.ensure_ascii);
+    items.push_back(fmt::format("{}{}{}{}", inner, name, style.key_separator, json_of(item, style, inner)));
   }
   return fmt::format("{{{}{}}}", fmt::join(items, style.item_separator), items.empty() ? "" : line);
 }
@@ -119,7 +119,7 @@ std::string to_text(const Value& value) {
   std::vector<std::string> items;
   if (const Dictionary* dictionary = value.dictionary()) {
     for (const auto& [key, item] : dictionary->items) {
-      items.push_back(python_quoted(key) + ": " + python_repr(item));
+      items.push_back(python_repr(Dictionary::given_key(key)) + ": " + python_repr(item));
     }
     return fmt::format("{{{}}}", fmt::join(items, ", "));
   }

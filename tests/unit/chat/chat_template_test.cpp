@@ -77,6 +77,8 @@ TEST(ChatTemplate, NamesFileLineAndWhatIsNotSupported) {
             "chat.jinja:1: {% generation %} inside a macro or a {% set %} block is not supported");
   EXPECT_EQ(refusal("\n{{ raise_exception('roles must alternate') }}"), "chat.jinja:2: roles must alternate");
   EXPECT_EQ(refusal("{{ messages[0].append }}{{ messages.append }}"), "chat.jinja:1: list.append is not supported");
+  EXPECT_EQ(refusal("{% set ns = namespace(ids=[]) %}{{ ns.ids.pop(0) }}"),
+            "chat.jinja:1: a list can change only by append(item), or by pop(0) if it has items");
   EXPECT_EQ(refusal("{{ 9223372036854775807 + 1 }}"), "chat.jinja:1: 9223372036854775807 + 1 is too large for a 64-bit integer");
   EXPECT_EQ(refusal("{{ 'ß' | upper }}"), "chat.jinja:1: the upper case of ß is not supported");
 }
