@@ -277,7 +277,8 @@ Sample ChatRenderer::render_chat(Chat chat, std::vector<Value>* rest) const {
         "out all reasoning with dataset.thinking=false",
         dropped.front() + 1);
   }
-  if (needs_graft && has_calls(messages.back()) && opens_no_further_call(*format_, prompt, sample.text)) {
+  if (needs_graft && ((has_calls(messages.back()) && opens_no_further_call(*format_, prompt, sample.text)) ||
+                      failure_of([&] { assistant_spans(template_, input, rendered, train_on); }))) {
     input.messages = Value::list({make_message("user", kProbeQuestion), messages.back()});
     rendered = template_.render(input);
     sample.text = rendered.text;
@@ -326,13 +327,12 @@ ChatInput ChatRenderer::prepare(Chat chat, std::set<std::string>& warnings) cons
     if (options_.train_on == TrainOn::kAll && is_assistant(message) && is_masked(message)) {
       warnings.emplace("a response has weight 0, but dataset.train_on=all trains on it");
     }
-  }
-  messages = dialect_.adapt(std::move(messages));
-  for (const std::size_t i : indices_of(messages, is_assistant)) {
-    if (drops_reasoning && has_reasoning(messages[i]) && template_.mentions(kThinkingVariable)) {
+    if (has_calls(message) && get_field(message, "content").truth() && dialect_.drops_text_beside_calls(input.variables)) {
       warnings.emplace("text beside a tool call is left out, because the chat template has only its thought for it");
-      messages[i] = without_reasoning(messages[i]);
     }
+  }
+  messages = dialect_.adapt(std::move(messages), input.variables);
+  for (const std::size_t i : indices_of(messages, is_assistant)) {
     messages[i] = with_field(messages[i], kPlaceField, static_cast<std::int64_t>(i));
   }
   input.messages = Value::list(std::move(messages));

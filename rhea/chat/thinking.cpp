@@ -38,7 +38,12 @@ std::string generation_opening(const ChatTemplate& chat, const ChatInput& fixed)
   const std::string history =
       chat.try_render(fixed, {question, make_message("assistant", kProbeAnswer), make_message("user", "And now?")}).value_or("");
   const std::size_t answer = history.rfind(kProbeAnswer);
-  return answer != std::string::npos && prompt.starts_with(history.substr(0, answer)) ? prompt.substr(answer) : "";
+  if (answer != std::string::npos && prompt.starts_with(history.substr(0, answer))) {
+    return prompt.substr(answer);
+  }
+  const std::size_t mark = std::min(history.rfind('<', answer), history.size());  // which Command R7B writes before answers alone
+  const bool lacks_mark = prompt.starts_with(history.substr(0, mark)) && !prompt.ends_with(history.substr(mark, answer - mark));
+  return answer != std::string::npos && lacks_mark ? prompt.substr(mark) : "";
 }
 
 ThinkingSupport thinking_support(const ChatTemplate& chat) {

@@ -11,27 +11,6 @@
 #include <ctime>
 
 namespace rhea::serve {
-namespace {
-
-// A fine-tune's template has its mode as the default.
-bool is_thinking_off(const ChatTemplate& chat, const TemplateVariables& options) {
-  const auto given =
-      std::find_if(options.rbegin(), options.rend(), [](const auto& option) { return option.first == kThinkingVariable; });
-  return chat.mentions(kThinkingVariable) &&
-         (given == options.rend() ? thinking_support(chat) == ThinkingSupport::kOffByDefault : !given->second.truth());
-}
-
-// Training without thinking leaves out the text that the template would write as a thought.
-void drop_text_beside_calls(const TemplateDialect& dialect, std::vector<jinja::Value>& messages) {
-  for (jinja::Value& message : messages) {
-    const jinja::Value answer = without_reasoning(message);
-    if (is_assistant(message) && has_reasoning(dialect.adapt({answer}).front())) {
-      message = with_field(answer, "content", "");
-    }
-  }
-}
-
-}  // namespace
 
 ChatFormat::ChatFormat(ChatTemplate chat_template, const Tokenizer& tokenizer, TemplateVariables special_tokens)
     : template_(std::move(chat_template)),
@@ -70,13 +49,7 @@ std::string ChatFormat::render(std::vector<jinja::Value> messages, const jinja::
       fail("the messages contain tool calls, which this model's chat template would drop");
     }
   }
-  const auto has_text_and_call = [](const jinja::Value& message) {
-    return get_field(message, "tool_calls").truth() && get_field(message, "content").truth();
-  };
-  if (std::ranges::any_of(messages, has_text_and_call) && is_thinking_off(template_, options)) {
-    drop_text_beside_calls(dialect, messages);
-  }
-  ChatInput input{.messages = jinja::Value::list(dialect.adapt(std::move(messages))),
+  ChatInput input{.messages = jinja::Value::list(dialect.adapt(std::move(messages), options)),
                   .tools = dialect.adapt_tools(tools),
                   .variables = special_tokens_};
   input.variables.insert(input.variables.end(), options.begin(), options.end());

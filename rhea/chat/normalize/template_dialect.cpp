@@ -3,7 +3,6 @@
 #include "rhea/chat/messages.h"
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/chat/normalize/normalize_message.h"
-#include "rhea/chat/thinking.h"
 #include "rhea/chat/thought_marks.h"
 #include "rhea/chat/tool_formats/literal_reader.h"
 
@@ -174,6 +173,7 @@ void TemplateDialect::probe_calls(const ChatTemplate& chat_template, const ChatI
   const Value result = with_field(make_message("tool", "probe_c"), "tool_call_id", kProbeCallId);
   const std::string text = chat_template.try_render(fixed, {user, thinking("probe_d"), result}).value_or("");
   thinks_beside_calls_ = rejects_both || text.find("probe_d", text.find("probe_c")) != std::string::npos;
+  thinking_ = thinks_beside_calls_ ? thinking_support(chat_template) : thinking_;
 }
 
 void TemplateDialect::probe_definitions(const ChatTemplate& chat_template, ChatInput fixed) {
@@ -193,10 +193,17 @@ void TemplateDialect::probe_definitions(const ChatTemplate& chat_template, ChatI
   needs_text_defaults_ = !renders(with_field(function, "parameters", with_default));
 }
 
-std::vector<Value> TemplateDialect::adapt(std::vector<Value> messages) const {
+bool TemplateDialect::drops_text_beside_calls(const TemplateVariables& variables) const {
+  const auto given =
+      std::ranges::find(variables.rbegin(), variables.rend(), kThinkingVariable, &TemplateVariables::value_type::first);
+  const bool is_off = given == variables.rend() ? thinking_ == ThinkingSupport::kOffByDefault : !given->second.truth();
+  return separates_reasoning_ && thinking_ != ThinkingSupport::kNone && is_off;
+}
+
+std::vector<Value> TemplateDialect::adapt(std::vector<Value> messages, const TemplateVariables& variables) const {
   messages = with_ordered_results(messages, takes_single_calls_);
   for (Value& message : messages) {
-    message = adapt_message(is_assistant(message) ? adapt_reasoning(message) : message);
+    message = adapt_message(is_assistant(message) ? adapt_reasoning(message, drops_text_beside_calls(variables)) : message);
   }
   return messages;
 }
@@ -216,7 +223,7 @@ Value TemplateDialect::adapt_tools(const Value& tools) const {
   return Value::list(std::move(adapted));
 }
 
-Value TemplateDialect::adapt_reasoning(const Value& response) const {
+Value TemplateDialect::adapt_reasoning(const Value& response, bool drops_text) const {
   std::string thought = reasoning_of(response);
   Value answer = without_reasoning(response);
   const std::string text = content_text(answer);
@@ -225,7 +232,7 @@ Value TemplateDialect::adapt_reasoning(const Value& response) const {
     return with_field(answer, "content", fmt::format("{}\n{}\n{}\n\n{}", kThinkOpen, thought, kThinkClose, said));
   }
   if (separates_reasoning_ && thinks_beside_calls_ && get_field(response, "tool_calls").truth()) {
-    thought = std::string(trimmed(thought + "\n\n" + text));
+    thought = drops_text ? thought : std::string(trimmed(thought + "\n\n" + text));
     answer = with_field(answer, "content", "");
   }
   const bool needs_field = !thought.empty() || (splits_mentions_ && text.find(kThinkClose) != std::string::npos);

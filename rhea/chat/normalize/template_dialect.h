@@ -6,6 +6,7 @@
 #pragma once
 
 #include "rhea/chat/chat_template.h"
+#include "rhea/chat/thinking.h"
 
 #include <set>
 #include <string>
@@ -21,17 +22,19 @@ class TemplateDialect {
 
   // Training and the server both go through these. A second pass changes nothing. Throws jinja::Problem for tool arguments that
   // are not JSON, unless the template takes them as text.
-  std::vector<jinja::Value> adapt(std::vector<jinja::Value> messages) const;
+  std::vector<jinja::Value> adapt(std::vector<jinja::Value> messages, const TemplateVariables& variables) const;
   jinja::Value adapt_tools(const jinja::Value& tools) const;
 
   bool renders_tool_calls() const { return takes_string_arguments_ || takes_object_arguments_; }
   bool takes_single_calls() const { return takes_single_calls_; }
+  // Tells whether the template has only a thought for such text, and these variables switch thinking off.
+  bool drops_text_beside_calls(const TemplateVariables& variables) const;
 
  private:
   void probe_reasoning(const ChatTemplate& chat_template, ChatInput fixed);
   void probe_calls(const ChatTemplate& chat_template, const ChatInput& fixed);
   void probe_definitions(const ChatTemplate& chat_template, ChatInput fixed);
-  jinja::Value adapt_reasoning(const jinja::Value& response) const;
+  jinja::Value adapt_reasoning(const jinja::Value& response, bool drops_text) const;
   jinja::Value adapt_message(jinja::Value message) const;
   jinja::Value adapt_call(const jinja::Value& call) const;
 
@@ -41,6 +44,7 @@ class TemplateDialect {
   bool splits_mentions_ = false;      // without that field, the template takes any </think> for the end of a thought
   bool takes_single_calls_ = false;
   bool thinks_beside_calls_ = false;  // text beside a call is written as reasoning, and the template rejects both together
+  ThinkingSupport thinking_ = ThinkingSupport::kNone;  // probed only for such a template
   bool needs_descriptions_ = false;
   bool needs_text_defaults_ = false;
 };

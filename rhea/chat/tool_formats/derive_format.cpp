@@ -110,7 +110,7 @@ class FormatProbes {
   [[nodiscard]] std::string render(const ChatInput& input, std::vector<Value> messages) const {
     const bool asks = messages.empty();
     messages.insert(messages.begin(), make_message("user", kUser));
-    const std::string text = chat_->try_render(input, dialect_.adapt(std::move(messages)), asks).value_or("");
+    const std::string text = chat_->try_render(input, dialect_.adapt(std::move(messages), input.variables), asks).value_or("");
     const std::size_t asked = text.rfind(kUser);
     return asked == std::string::npos ? "" : text.substr(asked + kUser.size());
   }
