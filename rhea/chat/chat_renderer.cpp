@@ -3,7 +3,6 @@
 #include "rhea/chat/answer_end.h"
 #include "rhea/chat/assistant_spans.h"
 #include "rhea/chat/find_template.h"
-#include "rhea/chat/harmony.h"
 #include "rhea/chat/messages.h"
 #include "rhea/chat/normalize/coverage.h"
 #include "rhea/chat/normalize/message_fields.h"
@@ -136,6 +135,9 @@ ChatRenderer::ChatRenderer(const ChatOptions& options, ChatTemplate chat, ChatIn
       drops_reasoning_(options.thinking == kThinkingOff || (options.thinking == kThinkingOfTemplate &&
                                                             thinking_support(template_) == ThinkingSupport::kOffByDefault)),
       default_tools_(read_default_tools(options.tools, "dataset.tools")) {
+  if (options.thinking == kThinkingOn) {
+    std::ranges::move(own_thinking_switch(template_), std::back_inserter(fixed_.variables));
+  }
   if (options.thinking == kThinkingOn || options.thinking == kThinkingOff) {
     fixed_.variables.emplace_back(kThinkingVariable, options.thinking == kThinkingOn);
   }
@@ -163,6 +165,8 @@ void ChatRenderer::check_template(const Tokenizer& tokenizer) {
   if (!turn) {
     return;
   }
+  ends_with_eos_alone_ =
+      trimmed(turn->finished.text.substr(turn->answer + kProbeAnswer.size())) == fixed_.text_variable("eos_token");
   if (always_asks_for_response(*turn)) {
     template_warnings_.emplace(
         "the chat template ends even a finished chat with the assistant's header, which is then trained on. Use a newer revision "
@@ -380,7 +384,7 @@ PromptEnd ChatRenderer::prompt_end(const ChatInput& input) const {
   return {.opening = is_usual ? opening_ : generation_opening(template_, input), .thought = format_->thought()};
 }
 
-// Some templates end only a finished chat with EOS, and train another stop token in earlier responses. Harmony has no other.
+// Some templates end only a finished chat with EOS, and train another stop token in earlier responses.
 bool ChatRenderer::has_as_generated(const std::string& text, const ChatInput& input, std::size_t response) const {
   const std::string prompt = prompt_of(input, response);
   RenderedChat rendered;
@@ -397,7 +401,7 @@ bool ChatRenderer::has_as_generated(const std::string& text, const ChatInput& in
   }
   const std::string_view written = std::string_view(own.text).substr(0, own.text.find_last_not_of(kSpaces) + 1);
   const std::string_view eos = input.text_variable("eos_token");
-  const bool may_lack_end = written.ends_with(eos) && (template_.marks_generation() || !harmony::is_template(template_.source()));
+  const bool may_lack_end = written.ends_with(eos) && !ends_with_eos_alone_;
   return is_aligned && text.starts_with(written.substr(0, written.size() - (may_lack_end ? eos.size() : 0)));
 }
 

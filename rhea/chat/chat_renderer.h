@@ -87,6 +87,7 @@ class ChatRenderer {
   MessageChecker checker_;
   std::string opening_;  // generation_opening()
   bool drops_reasoning_;
+  bool ends_with_eos_alone_ = false;  // no other stop token precedes it in a finished chat, as in OLMo 3's and gpt-oss's
   std::shared_ptr<const ResponseFormat> format_;
   std::set<std::string> template_warnings_;
   jinja::Value default_tools_;

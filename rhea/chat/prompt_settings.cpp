@@ -5,6 +5,7 @@
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/chat/normalize/template_dialect.h"
 #include "rhea/chat/thinking.h"
+#include "rhea/chat/thought_marks.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
 #include "rhea/core/text.h"
@@ -238,8 +239,13 @@ std::string source_with_settings(const ChatTemplate& chat, const PromptSettings&
   }
   const PromptEnding ending = trained_ending(chat, settings.thinking, tokenizer_path);
   const bool changes_ending = ending.generated != ending.trained;
-  if (changes_ending || chat.mentions(kThinkingVariable)) {
+  const bool thinks_unmarked = settings.thinking == kThinkingOn && !chat.mentions(thought_marks_in(chat.source()).close);
+  const TemplateVariables own_switch = own_thinking_switch(chat);
+  if (changes_ending || chat.mentions(kThinkingVariable) || thinks_unmarked || !own_switch.empty()) {
     statements += thinking_statement(settings.thinking, engine);
+  }
+  for (const auto& [name, value] : own_switch) {
+    statements += "{% if enable_thinking %}" + default_statement(name, value) + "{% endif %}";
   }
   if (changes_ending) {
     statements += chat.marks_generation() ? "{% set ignore_generation_marks = true %}" : "";  // captured text has no positions

@@ -46,6 +46,21 @@ std::string generation_opening(const ChatTemplate& chat, const ChatInput& fixed)
   return answer != std::string::npos && lacks_mark ? prompt.substr(mark) : "";
 }
 
+TemplateVariables own_thinking_switch(const ChatTemplate& chat) {
+  const auto prompt_with = [&chat](const char* name, const jinja::Value& value) {
+    ChatInput input = probe_variables(true);
+    input.variables.emplace_back(name, value);
+    return chat.try_render(input, {make_message("user", kProbeQuestion)}, /*asks=*/true).value_or("");
+  };
+  const std::string usual = prompt_with(kThinkingVariable, true);
+  if (trimmed(usual).ends_with(kThinkClose) && trimmed(prompt_with("thinking", true)).ends_with(kThinkOpen)) {
+    return {{"thinking", true}};  // DeepSeek-V3.1
+  }
+  const bool declines = usual.find("none") != std::string::npos && usual == prompt_with("reasoning_effort", "none");
+  const bool has_effort = declines && prompt_with("reasoning_effort", "high") != usual;  // Mistral Medium 3.5
+  return has_effort ? TemplateVariables{{"reasoning_effort", "high"}} : TemplateVariables();
+}
+
 ThinkingSupport thinking_support(const ChatTemplate& chat) {
   const auto prompt_with = [&chat](std::optional<bool> thinking) {
     return probe_turn(chat, probe_variables(thinking)).value_or(ProbeTurn()).prompt;

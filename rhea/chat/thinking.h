@@ -32,6 +32,9 @@ ChatInput probe_variables(std::optional<bool> thinking);
 // Returns what ends the generation prompt although the turns of a chat's history lack it, such as Gemma 4's empty thought.
 std::string generation_opening(const ChatTemplate& chat, const ChatInput& fixed);
 
+// Returns the variable that asks for reasoning if the template does not read enable_thinking, and its prompt declines reasoning.
+TemplateVariables own_thinking_switch(const ChatTemplate& chat);
+
 enum class ThinkingSupport {
   kNone,  // the prompt is the same with and without thinking
   kOffByDefault,

@@ -53,6 +53,7 @@ struct CallSyntax {
   Spellings literal_open = {};
   Spellings string_open = {};  // of a string that is not escaped
   std::string string_close = {};
+  bool sorts_keys = false;  // whatever their case, as Jinja's dictsort does
   CallEnd after_arguments = {};
   CallEnd after_name = {};  // of a call without arguments
 };

@@ -93,6 +93,13 @@ def test_family(server, name):
     check_family(server, name)
 
 
+def test_required_calls_have_the_order_of_keys_that_the_template_trains(server):
+    properties = {"zip": {"const": 1}, "Place": {"const": 2}, "days": {"const": 3}}
+    tool = TOOL | {"parameters": {"type": "object", "properties": properties, "required": list(properties)}}
+    choice = ask(server, "gemma4_v10", tool, tool_choice="required", parallel_tool_calls=False, max_tokens=200)
+    assert [list(arguments) for arguments in arguments_of(choice)] == [["days", "Place", "zip"]]
+
+
 def test_a_quadratic_grammar_is_rejected(server):
     many = TOOL | {"parameters": {"type": "object", "properties": {f"p{i}": {} for i in range(190)}}}
     body = {"model": "lfm2_2_5", "messages": common.chat("Hi"), "tools": [{"type": "function", "function": many}]}

@@ -9,13 +9,14 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <utility>
 
 namespace rhea {
 namespace {
 
 using jinja::Value;
 
-constexpr const char* kProbeCallId = "a12345678";  // Mistral's templates demand nine characters
+constexpr std::string_view kProbeCallId = "a12345678";
 
 Value probe_call(const Value& arguments, std::string_view id = kProbeCallId) {
   return make_tool_call(id, "lookup", arguments);
@@ -58,26 +59,31 @@ std::vector<Value> in_order_of_calls(const std::vector<Value>& calls, std::vecto
   return results;
 }
 
-// Gemma 4's template finds a result's call by its id, and takes all missing ids for the same one.
-void add_missing_ids(std::vector<Value>& calls, std::vector<Value>& results) {
-  for (std::size_t i = 0; i < std::min(calls.size(), results.size()) && calls.size() > 1; ++i) {
-    if (get_field(calls[i], "id").is_none() && get_field(results[i], "tool_call_id").is_none()) {
-      calls[i] = with_field(calls[i], "id", tool_call_id(i));
-      results[i] = with_field(results[i], "tool_call_id", tool_call_id(i));
+// Gemma 4's template takes all missing ids for the same one, and Mistral's demand nine characters. `earlier` calls precede these.
+void repair_ids(std::vector<Value>& calls, std::vector<Value>& results, bool needs_nine, std::size_t earlier) {
+  for (std::size_t i = 0; i < calls.size(); ++i) {
+    const bool has_result = i < results.size();
+    const bool lacks_id = has_result && get_field(calls[i], "id").is_none() && get_field(results[i], "tool_call_id").is_none();
+    if (needs_nine ? string_field(calls[i], "id").size() != kProbeCallId.size() : lacks_id && calls.size() > 1) {
+      calls[i] = with_field(calls[i], "id", tool_call_id(needs_nine ? earlier + i : i));
+    }
+    if (has_result && (needs_nine || lacks_id)) {
+      results[i] = with_field(results[i], "tool_call_id", get_field(calls[i], "id"));
     }
   }
 }
 
 // Most templates write no ids, so only its place ties a result to its call. `splits` gives each call a message of its own, which
 // its result follows. The first keeps the text and the reasoning.
-std::vector<Value> with_ordered_results(const std::vector<Value>& messages, bool splits) {
+std::vector<Value> with_ordered_results(const std::vector<Value>& messages, bool splits, bool needs_nine) {
   std::vector<Value> ordered;
+  std::size_t earlier_calls = 0;
   for (auto next = messages.begin(); next != messages.end();) {
     Value message = *next++;
     std::vector<Value> calls = list_field(message, "tool_calls");
     const auto end = std::find_if(next, messages.end(), [](const Value& each) { return string_field(each, "role") != "tool"; });
     std::vector<Value> results = in_order_of_calls(calls, {next, end});
-    add_missing_ids(calls, results);
+    repair_ids(calls, results, needs_nine, std::exchange(earlier_calls, earlier_calls + calls.size()));
     if (calls.empty() || !splits) {
       ordered.push_back(calls.empty() ? message : with_field(message, "tool_calls", Value::list(calls)));
     }
@@ -164,6 +170,7 @@ void TemplateDialect::probe_calls(const ChatTemplate& chat_template, const ChatI
   const Value first = adapt_call(probe_call(Value::dictionary({{"query", "probe_a"}})));
   const Value second = adapt_call(probe_call(Value::dictionary({{"query", "probe_b"}}), "b12345678"));
   takes_single_calls_ = !passes_probe(chat_template, fixed, {user, make_calling_message({first, second})});
+  needs_short_ids_ = !chat_template.try_render(fixed, {user, make_calling_message({with_field(first, "id", "call_12345678")})});
   const auto thinking = [&](std::string_view text) {
     return with_field(make_calling_message({first}, text), "reasoning_content", "probe_b");
   };
@@ -201,7 +208,7 @@ bool TemplateDialect::drops_text_beside_calls(const TemplateVariables& variables
 }
 
 std::vector<Value> TemplateDialect::adapt(std::vector<Value> messages, const TemplateVariables& variables) const {
-  messages = with_ordered_results(messages, takes_single_calls_);
+  messages = with_ordered_results(messages, takes_single_calls_, needs_short_ids_);
   for (Value& message : messages) {
     message = adapt_message(is_assistant(message) ? adapt_reasoning(message, drops_text_beside_calls(variables)) : message);
   }

@@ -43,6 +43,7 @@ class TemplateDialect {
   bool separates_reasoning_ = false;  // it stands in a field of its own, and else between <think> and </think> in the content
   bool splits_mentions_ = false;      // without that field, the template takes any </think> for the end of a thought
   bool takes_single_calls_ = false;
+  bool needs_short_ids_ = false;
   bool thinks_beside_calls_ = false;  // text beside a call is written as reasoning, and the template rejects both together
   ThinkingSupport thinking_ = ThinkingSupport::kNone;  // probed only for such a template
   bool needs_descriptions_ = false;

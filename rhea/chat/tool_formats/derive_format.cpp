@@ -93,7 +93,8 @@ class FormatProbes {
         }
       }
     }
-    if (turn("", "", one_call("7301")).find(kName) != std::string::npos) {
+    if (const std::string text = turn("", "", one_call("7301"));
+        text.find(kName) != std::string::npos || text.find("qzkey0") != std::string::npos) {
       derive_calls(format);
     } else if (chat_->mentions("tool_calls")) {  // it has calls of its own, which may need more than the interpreter knows
       const Value call = make_calling_message({make_tool_call(tool_call_id(0), kName, Value::dictionary({}))}, kText);
@@ -228,6 +229,7 @@ class FormatProbes {
     } else {
       derive_pairs(text, syntax);
     }
+    syntax.sorts_keys = between(turn("", "", {{kName, R"({"qzkey1":1,"qzkey0":2})"}}), "qzkey0", "qzkey1").has_value();
     derive_end(arguments, last_value, syntax.separator, format, syntax.after_arguments);
     derive_end("{}", kName, syntax.arguments, format, syntax.after_name);
     const std::string_view stop = last_mark(trimmed(text));

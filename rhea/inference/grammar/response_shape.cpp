@@ -1,5 +1,6 @@
 #include "rhea/inference/grammar/response_shape.h"
 
+#include "rhea/chat/prompt_settings.h"
 #include "rhea/chat/response_format.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
@@ -25,6 +26,10 @@ ThoughtShape thought_shape(std::string_view prompt, std::string_view template_so
     if (template_source.find(close) != std::string_view::npos && !trimmed(prompt).ends_with(close)) {
       return {.close = std::string(close), .open = std::string(open)};
     }
+  }
+  const std::optional<PromptSettings> tuned = embedded_prompt_settings(template_source);
+  if (tuned && tuned->thinking == kThinkingOn && !trimmed(prompt).ends_with(known.front().close)) {  // the template has no marks
+    return {.close = std::string(known.front().close), .open = std::string(known.front().open)};
   }
   return {};
 }

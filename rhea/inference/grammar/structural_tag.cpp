@@ -1,18 +1,21 @@
 // In an object with an optional property, the model chooses the order of the keys, with these exceptions. More than five required
 // properties keep their order among themselves. In Qwen's XML and Gemma's tool calls, objects of more than five properties keep
-// the schema's order, and the arguments of other formats that are no JSON object always do.
+// the schema's order, and the arguments of other formats that are no JSON object always do. If the template sorts the keys of a
+// call, as Gemma 4's does, that order stands for the schema's.
 #include "rhea/inference/grammar/structural_tag.h"
 
 #include "rhea/chat/response_format.h"
 #include "rhea/core/error.h"
 #include "rhea/core/json_text.h"
 #include "rhea/core/json_view.h"
+#include "rhea/core/lower_case.h"
 #include "rhea/inference/grammar/json_schema.h"
 #include "rhea/inference/module/property_rules.h"
 
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
+#include <map>
 
 namespace rhea {
 namespace {
@@ -234,9 +237,31 @@ Spellings behind(const std::string& close, const Spellings& spellings) {
   return rests;
 }
 
+Format with_sorted_properties(Format schema) {
+  if (!schema.is_structured()) {
+    return schema;
+  }
+  for (Format& part : schema) {
+    part = with_sorted_properties(std::move(part));
+  }
+  if (schema.contains("properties") && schema["properties"].is_object()) {
+    std::multimap<std::string, std::string> names;
+    for (const auto& property : schema["properties"].items()) {
+      names.emplace(lower_case(property.key()), property.key());
+    }
+    Format sorted = Format::object();
+    for (const auto& [order, name] : names) {
+      sorted[name] = schema["properties"][name];
+    }
+    schema["properties"] = std::move(sorted);
+  }
+  return schema;
+}
+
 // Returns a call from its name up to and with call_close().
 Format call_body(const CallSyntax& syntax, const ToolSchema& tool) {
-  const Format schema = enforceable_schema(tool.parameters);
+  const Format given = enforceable_schema(tool.parameters);
+  const Format schema = syntax.sorts_keys ? with_sorted_properties(given) : given;
   const Format name = literal(tool.name);
   const std::string close = call_close(syntax);
   if (syntax.separator.empty()) {

@@ -67,6 +67,12 @@ TEST(ChatTemplate, TakesItsDateFromTheCaller) {
   EXPECT_EQ(chat.render({.messages = Value::list({}), .now = day}).text, "26 Jul 2024");
 }
 
+TEST(ChatTemplate, AListInANamespaceIsAQueue) {
+  EXPECT_EQ(render("{% set ns = namespace(ids=[]) %}{% for m in messages %}{% set _ = ns.ids.append(m.role) %}{% endfor %}"
+                   "{{ ns.ids.pop(0) }} {{ ns.ids }}"),
+            "user ['assistant']");
+}
+
 TEST(ChatTemplate, NamesFileLineAndWhatIsNotSupported) {
   EXPECT_EQ(refusal("a\nb {% include 'x' %}"), "chat.jinja:2: the tag {% include %} is not supported here");
   EXPECT_EQ(refusal("\n\n{{ messages | batch(2) }}"), "chat.jinja:3: the filter \"batch\" is not supported");

@@ -6,6 +6,7 @@
 #include "rhea/chat/chat_renderer.h"
 #include "rhea/chat/messages.h"
 #include "rhea/chat/normalize/coverage.h"
+#include "rhea/chat/normalize/message_fields.h"
 #include "rhea/core/failure.h"
 #include "rhea/core/files.h"
 #include "rhea/core/json_string.h"
@@ -186,7 +187,9 @@ void expect_trained_as_generated(const TemplateUnderTest& chat, const std::vecto
     }
     const std::string prompt = chat.prompt(std::span(messages).first(i), has_tools);
     std::string written = chat.generated({messages.begin(), messages.begin() + static_cast<std::ptrdiff_t>(i) + 1}, has_tools);
-    written.resize(written.ends_with("</s>") ? written.rfind('<') : written.size());  // EOS may stand for the end of a turn
+    if (written.ends_with("</s>") && !chat.generated({kAsked, message_of({.text = "Yes."})}, has_tools).ends_with("Yes.</s>")) {
+      written.resize(written.rfind('<'));  // it follows the stop token of a turn
+    }
     const auto trains_it = [&](const Sample& sample) {
       const std::size_t begin = sample.text.find_first_not_of(kSpaces, prompt.size());
       std::size_t end = begin;
@@ -243,6 +246,68 @@ TEST(ResponseFormat, ALaterRoundOfCallsIsWrittenLikeTheFirst) {
   EXPECT_EQ(chat.generated({kAsked, call, result, call}, false), first);
   EXPECT_EQ(chat.generated({kAsked, call, result, answer, kAsked, call}, false), first);
   expect_trained_as_generated(chat, {kAsked, call, result, call, result, answer, kAsked, call, result, answer}, false);
+}
+
+TEST(ResponseFormat, IdsAreAsLongAsTheTemplateDemands) {
+  const ChatTemplate chat("own.jinja", R"({% for m in messages %}{% for c in m.tool_calls %}
+{{ raise_exception('nine') if c.id | length != 9 }}{{ c.function | tojson }}{% endfor %}{{ m.content }}{% endfor %})");
+  const std::string call =
+      R"({"role":"assistant","tool_calls":[{"id":"call_0","name":"tide"},{"id":"abcd00001","name":"tide"}]})";
+  const std::vector<std::string> given = {kAsked,
+                                          call,
+                                          R"({"role":"tool","tool_call_id":"abcd00001","content":"low"})",
+                                          R"({"role":"tool","tool_call_id":"call_0","content":"high"})",
+                                          R"({"role":"assistant","tool_calls":[{"name":"tide"}]})",
+                                          R"({"role":"tool","content":"ebb"})"};
+  std::string ids;
+  for (const jinja::Value& message : TemplateDialect(chat, {.messages = {}}).adapt(chat_of(given, false).messages, {})) {
+    for (const jinja::Value& each : list_field(message, "tool_calls")) {
+      ids += fmt::format("{} ", string_field(each, "id"));
+    }
+    if (const std::string_view id = string_field(message, "tool_call_id"); !id.empty()) {
+      ids += fmt::format("{}={} ", id, content_text(message));
+    }
+  }
+  EXPECT_EQ(ids, "call00000 abcd00001 call00000=high abcd00001=low call00002 call00002=ebb ");
+}
+
+// Returns the texts of a chat's examples.
+std::vector<std::string> examples_of(const std::string& source, const char* thinking, const std::vector<std::string>& messages) {
+  const std::filesystem::path path = std::filesystem::path(testing::TempDir()) / "own.jinja";
+  write_file(path, source);
+  std::vector<std::string> texts;
+  for (const Sample& sample : TemplateUnderTest(path, thinking).pieces(messages, false)) {
+    texts.push_back(sample.text);
+  }
+  return texts;
+}
+
+TEST(ResponseFormat, ReasoningIsAskedForByTheTemplatesOwnSwitch) {
+  const std::vector<std::string> chat = {kAsked, message_of({.thought = "Hm.", .text = "High."})};
+  const std::string by_flag = R"({% for m in messages %}<{{ m.role }}>
+{%- if m.role == 'assistant' %}</think>{{ m.content.split('</think>')[-1] }}</s>{% else %}{{ m.content }}{% endif %}{% endfor %}
+{%- if add_generation_prompt %}<assistant>{{ '<think>' if thinking else '</think>' }}{% endif %})";
+  EXPECT_EQ(examples_of(by_flag, "true", chat).at(0), "<user>Tide?<assistant><think>Hm.</think>High.</s>");
+  EXPECT_EQ(examples_of(by_flag, "false", chat).at(0), "<user>Tide?<assistant></think>High.</s>");
+  const std::string by_effort = R"({{ reasoning_effort | default('none') }}
+{%- for m in messages %}<{{ m.role }}>{{ m.content }}</s>{% endfor %}{{ '<assistant>' if add_generation_prompt }})";
+  EXPECT_TRUE(examples_of(by_effort, "true", chat).at(0).starts_with("high<user>"));
+  EXPECT_TRUE(examples_of(by_effort, "false", chat).at(0).starts_with("none<user>"));
+}
+
+TEST(ResponseFormat, AnEarlierResponseGetsTheStopTokenOfTheLast) {
+  const std::string source = R"({% for m in messages %}<{{ m.role }}>{{ m.content }}
+{{- eos_token if loop.last and m.role == 'assistant' else '<end>' }}{% endfor %}{{ '<assistant>' if add_generation_prompt }})";
+  const auto texts = examples_of(source, "false", {kAsked, message_of({.text = "High."}), kAsked, message_of({.text = "Low."})});
+  EXPECT_EQ(texts, (std::vector<std::string>{"<user>Tide?<end><assistant>High.<end><user>Tide?<end><assistant>Low.</s>",
+                                             "<user>Tide?<end><assistant>High.</s>"}));
+}
+
+TEST(ResponseFormat, CallsWithoutTheirNameAreRejected) {
+  const ChatTemplate chat("own.jinja", R"({% for m in messages %}{{ m.content }}{% for c in m.tool_calls %}
+<call>{{ c.id }}{{ c.function.arguments | tojson }}</call>{% endfor %}{% endfor %})");
+  const std::string problem = ResponseFormat::of(chat, {.messages = {}}).problem;
+  EXPECT_TRUE(problem.starts_with("own.jinja: Rhea cannot parse the tool calls")) << problem;
 }
 
 TEST(ResponseFormat, CallsThatCannotBeRenderedAreRejectedByName) {

@@ -1,6 +1,7 @@
 // The parameters of a request: their meaning in OpenAI's API, their limits, and who may send them.
 #include "rhea/chat/messages.h"
 #include "rhea/core/files.h"
+#include "rhea/inference/grammar/response_shape.h"
 #include "rhea/serve/access_policy.h"
 #include "rhea/serve/http/request_memory.h"
 #include "tests/unit/serve/served_llama.h"
@@ -59,6 +60,15 @@ TEST_F(Requests, TextBesideACallIsAThoughtOnlyWithThinking) {
   EXPECT_FALSE(has_text("gemma4_v5", "true", {{"enable_thinking", false}}));
   EXPECT_TRUE(has_text("gemma4_v5", "true", {}));
   EXPECT_TRUE(has_text("qwen3", "false", {}));
+}
+
+TEST(ThoughtShape, AFineTuneThatReasonsMayThinkUnderAGrammar) {
+  const ChatTemplate plain("plain", "{% for m in messages %}<{{ m.role }}>{{ m.content }}{% endfor %}");
+  const auto opening = [&](const std::string& thinking) {
+    return thought_shape("<user>Hi<assistant>", with_prompt_settings(plain, {.thinking = thinking}, {}).source()).open;
+  };
+  EXPECT_EQ(opening("true"), "<think>");
+  EXPECT_EQ(opening("false"), "");
 }
 
 TEST_F(Requests, WithoutReasoningAnOpenThoughtIsClosedAsInTraining) {
