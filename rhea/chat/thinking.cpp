@@ -38,7 +38,27 @@ std::string generation_opening(const ChatTemplate& chat, const ChatInput& fixed)
   const std::string history =
       chat.try_render(fixed, {question, make_message("assistant", kProbeAnswer), make_message("user", "And now?")}).value_or("");
   const std::size_t answer = history.rfind(kProbeAnswer);
-  return answer != std::string::npos && prompt.starts_with(history.substr(0, answer)) ? prompt.substr(answer) : "";
+  if (answer != std::string::npos && prompt.starts_with(history.substr(0, answer))) {
+    return prompt.substr(answer);
+  }
+  const std::size_t mark = std::min(history.rfind('<', answer), history.size());  // which Command R7B writes before answers alone
+  const bool lacks_mark = prompt.starts_with(history.substr(0, mark)) && !prompt.ends_with(history.substr(mark, answer - mark));
+  return answer != std::string::npos && lacks_mark ? prompt.substr(mark) : "";
+}
+
+TemplateVariables own_thinking_switch(const ChatTemplate& chat) {
+  const auto prompt_with = [&chat](const char* name, const jinja::Value& value) {
+    ChatInput input = probe_variables(true);
+    input.variables.emplace_back(name, value);
+    return chat.try_render(input, {make_message("user", kProbeQuestion)}, /*asks=*/true).value_or("");
+  };
+  const std::string usual = prompt_with(kThinkingVariable, true);
+  if (trimmed(usual).ends_with(kThinkClose) && trimmed(prompt_with("thinking", true)).ends_with(kThinkOpen)) {
+    return {{"thinking", true}};  // DeepSeek-V3.1
+  }
+  const bool declines = usual.find("none") != std::string::npos && usual == prompt_with("reasoning_effort", "none");
+  const bool has_effort = declines && prompt_with("reasoning_effort", "high") != usual;  // Mistral Medium 3.5
+  return has_effort ? TemplateVariables{{"reasoning_effort", "high"}} : TemplateVariables();
 }
 
 ThinkingSupport thinking_support(const ChatTemplate& chat) {

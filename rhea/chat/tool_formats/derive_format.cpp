@@ -93,7 +93,8 @@ class FormatProbes {
         }
       }
     }
-    if (turn("", "", one_call("7301")).find(kName) != std::string::npos) {
+    if (const std::string text = turn("", "", one_call("7301"));
+        text.find(kName) != std::string::npos || text.find("qzkey0") != std::string::npos) {
       derive_calls(format);
     } else if (chat_->mentions("tool_calls")) {  // it has calls of its own, which may need more than the interpreter knows
       const Value call = make_calling_message({make_tool_call(tool_call_id(0), kName, Value::dictionary({}))}, kText);
@@ -110,7 +111,7 @@ class FormatProbes {
   [[nodiscard]] std::string render(const ChatInput& input, std::vector<Value> messages) const {
     const bool asks = messages.empty();
     messages.insert(messages.begin(), make_message("user", kUser));
-    const std::string text = chat_->try_render(input, dialect_.adapt(std::move(messages)), asks).value_or("");
+    const std::string text = chat_->try_render(input, dialect_.adapt(std::move(messages), input.variables), asks).value_or("");
     const std::size_t asked = text.rfind(kUser);
     return asked == std::string::npos ? "" : text.substr(asked + kUser.size());
   }
@@ -228,6 +229,7 @@ class FormatProbes {
     } else {
       derive_pairs(text, syntax);
     }
+    syntax.sorts_keys = between(turn("", "", {{kName, R"({"qzkey1":1,"qzkey0":2})"}}), "qzkey0", "qzkey1").has_value();
     derive_end(arguments, last_value, syntax.separator, format, syntax.after_arguments);
     derive_end("{}", kName, syntax.arguments, format, syntax.after_name);
     const std::string_view stop = last_mark(trimmed(text));
