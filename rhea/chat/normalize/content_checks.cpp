@@ -4,15 +4,7 @@
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/core/text.h"
 
-#include <algorithm>
-
 namespace rhea {
-
-bool is_spreadsheet_error(std::string_view text) {
-  constexpr std::string_view kErrors[] = {"#REF!", "#N/A",   "#VALUE!", "#DIV/0!", "#NAME?",
-                                          "#NUM!", "#NULL!", "#SPILL!", "#CALC!",  "#ERROR!"};
-  return std::ranges::find(kErrors, trimmed(text)) != std::end(kErrors);
-}
 
 void check_response(std::string_view response, std::set<std::string>& warnings) {
   if (trimmed(response).empty()) {

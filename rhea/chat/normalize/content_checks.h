@@ -10,9 +10,6 @@
 
 namespace rhea {
 
-// Tells whether the text is what a failed formula leaves in a cell, such as #REF!.
-bool is_spreadsheet_error(std::string_view text);
-
 // Adds a warning if the response is empty.
 void check_response(std::string_view response, std::set<std::string>& warnings);
 

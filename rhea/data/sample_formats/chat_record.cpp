@@ -1,7 +1,6 @@
 #include "rhea/data/sample_formats/chat_record.h"
 
 #include "rhea/chat/messages.h"
-#include "rhea/chat/normalize/content_checks.h"
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/core/text.h"
 #include "rhea/data/pictures/picture_examples.h"

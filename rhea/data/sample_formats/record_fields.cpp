@@ -1,7 +1,6 @@
 #include "rhea/data/sample_formats/record_fields.h"
 
 #include "rhea/chat/messages.h"
-#include "rhea/chat/normalize/content_checks.h"
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/chat/normalize/response_items.h"
 #include "rhea/core/text.h"
@@ -78,6 +77,12 @@ std::string field_text(const JsonView& record, std::string_view path) {
   return value->is_string() ? std::string(value->string()) : jinja::to_json(to_jinja(*value), {});
 }
 
+bool is_spreadsheet_error(std::string_view text) {
+  constexpr std::string_view kErrors[] = {"#REF!", "#N/A",   "#VALUE!", "#DIV/0!", "#NAME?",
+                                          "#NUM!", "#NULL!", "#SPILL!", "#CALC!",  "#ERROR!"};
+  return std::ranges::find(kErrors, trimmed(text)) != std::end(kErrors);
+}
+
 std::string cell_defect(std::string_view what, std::string_view text) {
   if (trimmed(text).empty()) {
     return fmt::format("the {} is empty", what);
@@ -93,6 +98,15 @@ std::string without_missing_value(std::string text) {
 std::string response_defect(const std::string& text) {
   return without_missing_value(text) == text ? cell_defect("response", text)
                                              : fmt::format("the response is the missing value {}", trimmed(text));
+}
+
+std::string_view without_code_fence(std::string_view text) {
+  constexpr std::string_view kFence = "```";
+  const std::size_t line_end = text.find('\n');
+  if (!text.starts_with(kFence) || !text.ends_with(kFence) || line_end == std::string_view::npos) {
+    return text;
+  }
+  return text.substr(line_end + 1, text.size() - kFence.size() - line_end - 1);
 }
 
 std::string with_input(std::string prompt, std::string_view input) {

@@ -23,6 +23,9 @@ JsonView field_at(const JsonView& record, std::string_view path);
 // Numbers, booleans and objects are written as JSON. Empty if the field is missing or null.
 std::string field_text(const JsonView& record, std::string_view path);
 
+// Tells whether the text is what a failed formula leaves in a cell, such as #REF!.
+bool is_spreadsheet_error(std::string_view text);
+
 // Returns why a record with this prompt or response is skipped: "the WHAT is empty". Empty if it is not.
 std::string cell_defect(std::string_view what, std::string_view text);
 
@@ -30,6 +33,9 @@ std::string cell_defect(std::string_view what, std::string_view text);
 std::string without_missing_value(std::string text);
 // As cell_defect(), and such a value counts as empty.
 std::string response_defect(const std::string& text);
+
+// Returns the contents of a text that is one Markdown code block, and any other text as it is.
+std::string_view without_code_fence(std::string_view text);
 
 // Returns the prompt followed by Alpaca's input, if that is not blank.
 std::string with_input(std::string prompt, std::string_view input);

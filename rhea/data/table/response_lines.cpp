@@ -1,13 +1,13 @@
 #include "rhea/data/table/response_lines.h"
 
 #include "rhea/chat/messages.h"
-#include "rhea/chat/normalize/code_fence.h"
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/config/spec/dataset_spec.h"
 #include "rhea/core/json_string.h"
 #include "rhea/core/json_text.h"
 #include "rhea/core/json_view.h"
 #include "rhea/core/text.h"
+#include "rhea/data/sample_formats/record_fields.h"
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/tokenizers/text/unicode.h"
 

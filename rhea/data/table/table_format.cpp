@@ -1,7 +1,6 @@
 #include "rhea/data/table/table_format.h"
 
 #include "rhea/chat/messages.h"
-#include "rhea/chat/normalize/content_checks.h"
 #include "rhea/core/text.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/split_records.h"

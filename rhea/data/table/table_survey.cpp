@@ -1,6 +1,5 @@
 #include "rhea/data/table/table_survey.h"
 
-#include "rhea/chat/normalize/content_checks.h"
 #include "rhea/data/sample_formats/prompt_hashes.h"
 #include "rhea/data/sample_formats/record_fields.h"
 #include "rhea/data/table/predicted_sheet.h"

@@ -2,6 +2,7 @@
 
 #include "rhea/core/hash.h"
 #include "rhea/core/json_text.h"
+#include "rhea/data/sample_formats/record_fields.h"
 #include "rhea/eval/matching/json_answer.h"
 
 #include <fmt/format.h>

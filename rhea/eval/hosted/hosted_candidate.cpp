@@ -1,7 +1,6 @@
 #include "rhea/eval/hosted/hosted_candidate.h"
 
 #include "rhea/chat/messages.h"
-#include "rhea/chat/normalize/code_fence.h"
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/chat/thought_marks.h"
 #include "rhea/chat/tool_calls.h"
@@ -13,6 +12,7 @@
 #include "rhea/core/printable.h"
 #include "rhea/core/text.h"
 #include "rhea/data/cache/cache_folder.h"
+#include "rhea/data/sample_formats/record_fields.h"
 #include "rhea/eval/hosted/example_chats.h"
 #include "rhea/eval/hosted/hosted_client.h"
 #include "rhea/eval/hosted/saved_replies.h"

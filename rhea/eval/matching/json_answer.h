@@ -1,8 +1,6 @@
 // Reads a response that is a JSON object or array, in a form in which equal values are equal texts.
 #pragma once
 
-#include "rhea/chat/normalize/code_fence.h"
-
 #include <optional>
 #include <set>
 #include <string>

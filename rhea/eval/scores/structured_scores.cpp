@@ -6,6 +6,7 @@
 
 #include "rhea/chat/thought_marks.h"
 #include "rhea/chat/tool_calls.h"
+#include "rhea/data/sample_formats/record_fields.h"
 #include "rhea/eval/matching/json_answer.h"
 #include "rhea/eval/matching/reference.h"
 #include "rhea/eval/scores/column_scores.h"
