@@ -101,56 +101,46 @@ void set_bracketed_paste(bool enabled) {
 
 }  // namespace
 
-class LineEditor::Session {
- public:
-  explicit Session(std::string prompt) : prompt_(std::move(prompt)) {
-    if (!history_ || !editor_) {
-      fail("cannot initialize the line editor");
-    }
-    HistEvent event{};
-    ::history(history_.get(), &event, H_SETSIZE, kHistoryEntries);
-    ::history(history_.get(), &event, H_SETUNIQUE, 1);
-    el_set(editor_.get(), EL_HIST, ::history, history_.get());
-    el_set(editor_.get(), EL_CLIENTDATA, prompt_.data());
-    el_set(editor_.get(), EL_PROMPT, editor_prompt);
-    el_set(editor_.get(), EL_SAFEREAD, 1);
-    bind_keys(editor_.get());
+void LineEditor::open() {
+  history_ = {history_init(), history_end};
+  editor_ = {history_ ? el_init("rhea", stdin, stdout, stderr) : nullptr, el_end};
+  if (!editor_) {
+    fail("cannot initialize the line editor");
   }
-
-  std::optional<std::string> read() {
-    el_resize(editor_.get());
-    el_set(editor_.get(), EL_PREP_TERM, 1);  // el_gets() enters raw mode only after the prompt is visible
-    set_bracketed_paste(true);
-    int length = 0;
-    const char* line = el_gets(editor_.get(), &length);
-    set_bracketed_paste(false);
-    if (line == nullptr) {
-      std::fputc('\n', stdout);
-      return std::nullopt;
-    }
-    std::string text = line;
-    if (text.ends_with('\n')) {
-      text.pop_back();
-    }
-    if (!text.empty()) {
-      HistEvent event{};
-      ::history(history_.get(), &event, H_ENTER, text.c_str());
-    }
-    return text;
-  }
-
- private:
-  std::string prompt_;
-  std::unique_ptr<::History, decltype(&history_end)> history_{history_init(), history_end};
-  std::unique_ptr<EditLine, decltype(&el_end)> editor_{el_init("rhea", stdin, stdout, stderr), el_end};
-};
+  HistEvent event{};
+  ::history(history_.get(), &event, H_SETSIZE, kHistoryEntries);
+  ::history(history_.get(), &event, H_SETUNIQUE, 1);
+  el_set(editor_.get(), EL_HIST, ::history, history_.get());
+  el_set(editor_.get(), EL_PROMPT, editor_prompt);
+  el_set(editor_.get(), EL_SAFEREAD, 1);
+  bind_keys(editor_.get());
+}
 
 std::optional<std::string> LineEditor::read() {
   const Utf8Locale locale;
-  if (!session_) {
-    session_ = std::make_shared<Session>(prompt_);
+  if (!editor_) {
+    open();
   }
-  return session_->read();
+  el_set(editor_.get(), EL_CLIENTDATA, prompt_.data());
+  el_resize(editor_.get());
+  el_set(editor_.get(), EL_PREP_TERM, 1);  // el_gets() enters raw mode only after the prompt is visible
+  set_bracketed_paste(true);
+  int length = 0;
+  const char* line = el_gets(editor_.get(), &length);
+  set_bracketed_paste(false);
+  if (line == nullptr) {
+    std::fputc('\n', stdout);
+    return std::nullopt;
+  }
+  std::string text = line;
+  if (text.ends_with('\n')) {
+    text.pop_back();
+  }
+  if (!text.empty()) {
+    HistEvent event{};
+    ::history(history_.get(), &event, H_ENTER, text.c_str());
+  }
+  return text;
 }
 
 }  // namespace rhea

@@ -7,6 +7,9 @@
 #include <string>
 #include <utility>
 
+struct editline;
+struct history;
+
 namespace rhea {
 
 class LineEditor {
@@ -17,10 +20,11 @@ class LineEditor {
   std::optional<std::string> read();
 
  private:
-  class Session;
+  void open();  // in the first read(), so an unused editor never touches the terminal
 
   std::string prompt_;
-  std::shared_ptr<Session> session_;  // created by the first read(), so an unused editor never touches the terminal
+  std::unique_ptr<struct ::history, void (*)(struct ::history*)> history_{nullptr, nullptr};
+  std::unique_ptr<::editline, void (*)(::editline*)> editor_{nullptr, nullptr};
 };
 
 }  // namespace rhea
