@@ -22,12 +22,12 @@ Conversation::Conversation(ChatTemplate chat_template, const Tokenizer& tokenize
   format_ = ResponseFormat::of(template_, {.messages = {}, .variables = options_.variables});
 }
 
-std::string Conversation::render() const {
+std::string Conversation::render(const std::vector<Turn>& turns) const {
   std::vector<jinja::Value> messages;
   if (!options_.system.empty()) {
     messages.push_back(make_message("system", options_.system));
   }
-  for (const Turn& turn : turns_) {
+  for (const Turn& turn : turns) {
     messages.push_back(make_message("user", turn.question));
     if (!turn.answer.empty()) {
       messages.push_back(make_message("assistant", turn.answer));
@@ -41,19 +41,10 @@ std::string Conversation::render() const {
 }
 
 Conversation::Prompt Conversation::ask(std::string_view question) {
-  std::vector<Turn> before = turns_;
-  turns_.push_back({std::string(question), ""});
-  try {
-    return make_prompt();
-  } catch (const Error&) {
-    turns_ = std::move(before);
-    throw;
-  }
-}
-
-Conversation::Prompt Conversation::make_prompt() {
+  std::vector<Turn> turns = turns_;  // an error leaves the conversation as it was
+  turns.push_back({std::string(question), ""});
   const auto encoded = [&] {
-    Prompt prompt{.tokens = {}, .text = render()};
+    Prompt prompt{.tokens = {}, .text = render(turns)};
     std::ranges::transform(tokenizer_.encode_located(prompt.text), std::back_inserter(prompt.tokens), &LocatedToken::id);
     prompt.in_thought = !format_.thought_opened_by(prompt.text).empty();
     return prompt;
@@ -62,8 +53,8 @@ Conversation::Prompt Conversation::make_prompt() {
   Prompt prompt = encoded();
   std::int64_t forgotten = 0;
   // Half the context is emptied at once: the model reads its whole prompt again when the beginning changes.
-  while (std::ssize(prompt.tokens) > (forgotten == 0 ? most : std::min(most, options_.context / 2)) && turns_.size() > 1) {
-    turns_.erase(turns_.begin());
+  while (std::ssize(prompt.tokens) > (forgotten == 0 ? most : std::min(most, options_.context / 2)) && turns.size() > 1) {
+    turns.erase(turns.begin());
     prompt = encoded();
     prompt.forgotten = ++forgotten;
   }
@@ -73,6 +64,7 @@ Conversation::Prompt Conversation::make_prompt() {
   if (lacks_picture(tokenizer_, prompt.tokens)) {
     log_warning("{}. To send one: /image FILE", kLacksPicture);
   }
+  turns_ = std::move(turns);
   return prompt;
 }
 

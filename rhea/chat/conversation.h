@@ -53,8 +53,7 @@ class Conversation {
   struct Turn {
     std::string question, answer;
   };
-  std::string render() const;
-  Prompt make_prompt();
+  std::string render(const std::vector<Turn>& turns) const;
 
   ChatTemplate template_;
   const Tokenizer& tokenizer_;
