@@ -144,12 +144,9 @@ bool is_other_method(const Value& value, std::string_view name) {
                                                          "pop",    "remove", "reverse", "sort"};
   static const std::vector<std::string_view> of_dictionaries = {"clear",   "copy",       "fromkeys", "pop",
                                                                 "popitem", "setdefault", "update"};
-  static const std::vector<std::string_view> none;
-  const auto& names = value.is_string()               ? of_strings
-                      : value.kind() == "list"        ? of_lists
-                      : value.dictionary() != nullptr ? of_dictionaries
-                                                      : none;
-  return std::find(names.begin(), names.end(), name) != names.end();
+  const auto has_name = [name](const auto& names) { return std::ranges::count(names, name) > 0; };
+  return (value.is_string() && has_name(of_strings)) || (value.kind() == "list" && has_name(of_lists)) ||
+         (value.dictionary() != nullptr && has_name(of_dictionaries));
 }
 
 std::optional<Value> method(const Value& value, std::string_view name) {
@@ -188,18 +185,18 @@ std::optional<Value> named_item(const Value& value, std::string_view name) {
     const Value* found = dictionary->find(name);
     return found == nullptr ? std::nullopt : std::optional(*found);
   }
-  const auto* space = value.get_if<std::shared_ptr<Namespace>>();
+  const Namespace* space = value.shared<Namespace>();
   if (space == nullptr) {
     return std::nullopt;
   }
-  if ((*space)->is_loop && name == "cycle") {
-    return loop_cycle(**space);
+  if (space->is_loop && name == "cycle") {
+    return loop_cycle(*space);
   }
-  if ((*space)->is_loop && name == "changed") {
+  if (space->is_loop && name == "changed") {
     refuse("loop.changed is not supported");
   }
-  const auto found = (*space)->values.find(name);
-  return found == (*space)->values.end() ? std::nullopt : std::optional(found->second);
+  const auto found = space->values.find(name);
+  return found == space->values.end() ? std::nullopt : std::optional(found->second);
 }
 
 Value missing(const Value& value, std::string_view name) {

@@ -70,7 +70,7 @@ const Builtin* find_builtin(const std::vector<Builtin>& table, std::string_view 
 const Builtin* find_function(std::string_view name);                                    // the same
 const Builtin& find_filter(std::string_view name);                                      // refused if there is none
 const Builtin& find_test(std::string_view name);                                        // the same
-bool has_filter(std::string_view name);
+const std::vector<Builtin>& all_filters();
 
 Value apply_filter(Run& run, const Builtin& filter, Arguments arguments);
 

@@ -250,6 +250,8 @@ Value item_at_end(Run& run, const Value& value, bool is_first) {
   return items.empty() ? Value::undefined("there is no item in an empty sequence") : items[is_first ? 0 : items.size() - 1];
 }
 
+}  // namespace
+
 const std::vector<Builtin>& all_filters() {
   using B = const Bound&;
   static const std::vector<Builtin> filters = {
@@ -293,12 +295,6 @@ const std::vector<Builtin>& all_filters() {
       {"upper", {"s"}, 1, [](Run&, B a) -> Value { return to_upper(a.text(0)); }},
   };
   return filters;
-}
-
-}  // namespace
-
-bool has_filter(std::string_view name) {
-  return find_builtin(all_filters(), name) != nullptr;
 }
 
 const Builtin& find_filter(std::string_view name) {

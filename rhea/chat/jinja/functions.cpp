@@ -61,10 +61,6 @@ Value strftime_now(Run& run, const Bound& arguments) {
   return std::string(text.data(), length);
 }
 
-Value raise_exception(Run& /*run*/, const Bound& arguments) {
-  refuse("{}", arguments.text(0));
-}
-
 template <char... operation>
 Value comparison_test(Run& run, const Bound& arguments) {
   return compare(run, std::string{operation...}, arguments[0], arguments[1]);
@@ -93,7 +89,7 @@ const Builtin* find_function(std::string_view name) {
   static const std::vector<Builtin> functions = {
       {"dict", {"*"}, 0, [](Run& run, const Bound& a) { return Value::dictionary(initial_entries(run, a.more())); }},
       {"namespace", {"*"}, 0, make_namespace},
-      {"raise_exception", {"message"}, 1, raise_exception},
+      {"raise_exception", {"message"}, 1, [](Run&, const Bound& a) -> Value { refuse("{}", a.text(0)); }},
       {"range", {"start", "stop", "step"}, 1, range},
       {"strftime_now", {"format"}, 1, strftime_now},
   };
@@ -117,7 +113,7 @@ const Builtin& find_test(std::string_view name) {
       {"equalto", {"a", "b"}, 2, comparison_test<'=', '='>},
       {"even", {"value"}, 1, [](Run& run, B a) -> Value { return equal(calculate(run, "%", a[0], 2), 0); }},
       {"false", {"value"}, 1, [](Run&, B a) -> Value { return a[0].get_if<bool>() != nullptr && !a[0].truth(); }},
-      {"filter", {"value"}, 1, [](Run&, B a) -> Value { return has_filter(a.text(0)); }},
+      {"filter", {"value"}, 1, [](Run&, B a) -> Value { return find_builtin(all_filters(), a.text(0)) != nullptr; }},
       {"float", {"value"}, 1, [](Run&, B a) -> Value { return a[0].get_if<double>() != nullptr; }},
       {"ge", {"a", "b"}, 2, comparison_test<'>', '='>},
       {"greaterthan", {"a", "b"}, 2, comparison_test<'>'>},
@@ -134,8 +130,8 @@ const Builtin& find_test(std::string_view name) {
       {"none", {"value"}, 1, [](Run&, B a) -> Value { return a[0].is_none(); }},
       {"number", {"value"}, 1, [](Run&, B a) -> Value { return to_number(a[0]).has_value(); }},
       {"odd", {"value"}, 1, [](Run& run, B a) -> Value { return equal(calculate(run, "%", a[0], 2), 1); }},
-      // With a length and an index, in Python's sense: strings and dictionaries too, and what is undefined.
       {"sameas", {"value", "other"}, 2, [](Run&, B a) -> Value { return is_same_object(a[0], a[1]); }},
+      // With a length and an index, in Python's sense: strings and dictionaries too, and what is undefined.
       {"sequence",
        {"value"},
        1,

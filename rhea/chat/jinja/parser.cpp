@@ -21,11 +21,11 @@ struct AssignmentTarget {
   void assign(Scope& scope, const Value& value) const {
     if (!attribute.empty()) {
       const Value* object = scope.find(name);
-      const auto* space = object == nullptr ? nullptr : object->get_if<std::shared_ptr<Namespace>>();
-      if (space == nullptr || (*space)->is_loop) {
+      Namespace* space = object == nullptr ? nullptr : object->shared<Namespace>();
+      if (space == nullptr || space->is_loop) {
         refuse("{}.{} cannot be set: {} is not a namespace", name, attribute, name);
       }
-      (*space)->values[attribute] = value;
+      space->values[attribute] = value;
       return;
     }
     if (parts.empty()) {
@@ -108,8 +108,7 @@ struct For {  // {% for names in items if condition %} {% else %}
         break;
       }
     }
-    const auto inner = scope.make_child();
-    return values.empty() ? execute(otherwise, *inner) : Flow::kNext;
+    return values.empty() ? execute(otherwise, *scope.make_child()) : Flow::kNext;
   }
 
  private:
@@ -241,14 +240,12 @@ class Parser {
         {"generation", &Parser::generation_block},
         {"continue", &Parser::jump<Flow::kContinue>},
     };
-    const Token& tag = tokens_.current();
-    const auto* const found =
-        std::find_if(std::begin(kTags), std::end(kTags), [&](const auto& each) { return tag.is(each.first); });
-    if (found == std::end(kTags)) {
-      refuse("the tag {{% {} %}} is not supported here", tag.text);
+    for (const auto& [tag, parse_tag] : kTags) {
+      if (tokens_.skip(tag)) {
+        return (this->*parse_tag)();
+      }
     }
-    tokens_.next();
-    return (this->*found->second)();
+    refuse("the tag {{% {} %}} is not supported here", tokens_.current().text);
   }
 
   void block_end() { tokens_.expect(TokenKind::kBlockEnd, "%}"); }
@@ -281,20 +278,19 @@ class Parser {
   }
 
   Execute if_block() {
-    std::vector<std::pair<Node, Statements>> branches;  // a condition that is null: else
+    std::vector<std::pair<Node, Statements>> branches;
     do {
       const Node condition = tuple();
       block_end();
       branches.emplace_back(condition, statements({"elif", "else", "endif"}));
     } while (tokens_.skip("elif"));
-    branches.emplace_back(nullptr, else_body("endif"));
-    return [branches = std::move(branches)](Scope& scope) {
+    return [branches = std::move(branches), otherwise = else_body("endif")](Scope& scope) {
       for (const auto& [condition, body] : branches) {
-        if (condition == nullptr || condition->evaluate(scope).truth()) {
+        if (condition->evaluate(scope).truth()) {
           return execute(body, scope);
         }
       }
-      return Flow::kNext;
+      return execute(otherwise, scope);
     };
   }
 
@@ -395,13 +391,11 @@ class Parser {
   Execute generation_block() {
     tree_.has_generation = true;
     return [body = own_body("endgeneration")](Scope& scope) {
-      const auto inner = scope.make_child();
       if (scope.find("ignore_generation_marks") != nullptr) {  // set by a template that only renders prompts
-        execute(body, *inner);
-        return Flow::kNext;
+        return execute(body, *scope.make_child());
       }
       const std::size_t begin = scope.run.begin_generation();
-      execute(body, *inner);
+      execute(body, *scope.make_child());
       scope.run.end_generation(begin);
       return Flow::kNext;
     };

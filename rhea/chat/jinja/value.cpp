@@ -158,11 +158,11 @@ bool equal(const Value& left, const Value& right) {
   if (left.dictionary() != nullptr && right.dictionary() != nullptr) {
     return equal_dictionaries(*left.dictionary(), *right.dictionary());
   }
-  if (left.variant().index() != right.variant().index()) {
+  if (left.kind() != right.kind()) {
     return false;
   }
-  if (const auto* space = left.get_if<std::shared_ptr<Namespace>>()) {
-    return *space == *right.get_if<std::shared_ptr<Namespace>>();
+  if (const Namespace* space = left.shared<Namespace>()) {
+    return space == right.shared<Namespace>();
   }
   if (!left.is_none() && !left.is_undefined()) {
     refuse("comparing a {} is not supported", left.kind());

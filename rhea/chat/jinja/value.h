@@ -97,7 +97,6 @@ class Value {
     const auto* pointer = get_if<std::shared_ptr<T>>();
     return pointer == nullptr ? nullptr : pointer->get();
   }
-  const Variant& variant() const { return variant_; }
 
   bool truth() const;             // Python's bool(value)
   std::string_view kind() const;  // "str", "list", "dict", ... for messages
