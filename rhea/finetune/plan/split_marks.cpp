@@ -21,46 +21,9 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <cstring>
 
 namespace rhea {
 namespace {
-
-constexpr std::uint64_t kMostSearchedBytes = std::uint64_t{1} << 30;
-
-// A JSON file may have the key in some records only. In a huge one, the first record decides.
-bool may_mark_later_rows(const SourceFile& file) {
-  if ((file.kind != SourceKind::kJsonLines && file.kind != SourceKind::kJson) || file.size == 0 ||
-      file.size > kMostSearchedBytes) {
-    return false;
-  }
-  const MappedFile mapped(file.path);
-  const auto has = [&mapped](std::string_view key) {
-    return memmem(mapped.bytes().data(), mapped.bytes().size(), key.data(), key.size()) != nullptr;
-  };
-  return has(R"("split")") || has(R"("Split")") || has(R"("SPLIT")");
-}
-
-// Returns the split that a word of the name stands for: "TestData", "trainset", "held-out", "tickets (test)". Words such as "dev"
-// and "eval" mean too many things, and count only alone.
-std::string split_named_by(const std::string& name) {
-  std::vector<std::string> words = singular_words(name);
-  for (std::string& word : words) {
-    for (const std::string_view filler : {"set", "data", "split"}) {
-      word.resize(word.size() - (word.ends_with(filler) ? filler.size() : 0));
-    }
-  }
-  std::erase(words, "");
-  const std::string joined = fmt::to_string(fmt::join(words, ""));
-  if (std::ranges::count(words, "test") + std::ranges::count(words, "testing") > 0 ||
-      joined.find("holdout") != std::string::npos || joined.find("heldout") != std::string::npos) {
-    return "test";
-  }
-  if (std::ranges::count(words, "validation") > 0) {
-    return "validation";
-  }
-  return words.size() == 1 ? split_keyword(joined) : "";
-}
 
 // Looks at the names of the file and of those of its folders that not all files share. Texts have titles such as
 // "blood-test.txt", and sources have folders of tests, so there only a whole name beside "train" counts.
@@ -215,50 +178,6 @@ void reject_other_split_columns(const DatasetConfig& dataset) {
 }
 
 }  // namespace
-
-SplitColumn read_split_column(DatasetConfig dataset) {
-  constexpr std::size_t kMostSplits = 32;
-  if (dataset.inputs.empty()) {
-    dataset.inputs = mapped_columns(dataset.column_map);  // they find the header
-  }
-  const auto rows = table_records(dataset);
-  SplitColumn column;
-  for (std::size_t i = 0; i < rows->files().size(); ++i) {
-    std::set<std::string>& values = column[rows->files()[i].path.string()];
-    const bool reads_all = may_mark_later_rows(rows->files()[i]);
-    rows->visit_file(i, [&](const JsonView& record) {
-      const std::optional<std::string> value = split_of_record(record);
-      values.insert(value.value_or(""));
-      return (value || reads_all) && values.size() <= kMostSplits;
-    });
-  }
-  return column;
-}
-
-std::string value_that_means(const std::set<std::string>& values, std::string_view split) {
-  const auto means_it = [split](const std::string& value) {
-    return split_named_by(value) == split || split_keyword(value) == split;
-  };
-  const auto found = std::ranges::find_if(values, means_it);
-  return found == values.end() ? "" : *found;
-}
-
-std::optional<SplitColumn> read_split_column_of_stream(const DatasetConfig& dataset) {
-  std::optional<SplitColumn> column;
-  if (dataset.streaming && !dataset.path.empty() && std::ranges::none_of(dataset.path, is_hub_dataset)) {
-    failure_of([&] {  // a damaged file stops a stream only when its turn comes
-      if (total_bytes(dataset_files(dataset, dataset.path)) <= kMostSearchedBytes) {
-        column = read_split_column(dataset);
-      }
-    });
-  }
-  return column;
-}
-
-bool has_local_records(const DatasetConfig& dataset) {
-  return std::ranges::none_of(dataset.path, is_hub_dataset) &&
-         std::ranges::any_of(dataset_files(dataset, dataset.path), is_records, &SourceFile::kind);
-}
 
 void reject_test_data(const DatasetConfig& dataset, const SplitColumn& column) {
   for (const std::string& path : dataset.path) {
