@@ -26,7 +26,7 @@ void declare_evaluation_data(DatasetConfig& dataset, KeyTable& keys) {
       keys.add(key.name, key.field, key.help, key.limits, key.saved);
     }
   }
-  keys.add("split", &dataset.split, "the split of a dataset, such as test; empty: test if a local folder has it, and else train");
+  keys.add("split", &dataset.split, "the split of a dataset, such as test; empty: test if local data has it, and else train");
 }
 
 void require_no_effect_lost(bool is_lost, std::string_view keys, std::string_view requirement) {

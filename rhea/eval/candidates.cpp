@@ -12,6 +12,7 @@
 #include "rhea/data/loader/trained_examples.h"
 #include "rhea/data/pictures/picture_datasets.h"
 #include "rhea/data/resolved_dataset.h"
+#include "rhea/data/split_column.h"
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/eval/common_examples.h"
 #include "rhea/eval/comparison/start_model.h"
@@ -345,16 +346,50 @@ fs::path claim_numbered_folder() {
   }
 }
 
-// Data that has a test split is scored on it.
-EvalConfig on_test_split(EvalConfig config) {
-  DatasetConfig test = config.dataset;
-  test.split = "test";
-  const auto is_folder = [](const std::string& path) { return fs::is_directory(path); };
-  if (config.dataset.split.empty() && config.task.prompt.empty() && !test.path.empty() &&
-      std::ranges::all_of(test.path, is_folder)) {
-    const LogFilter said_when_read(LogFilter::Drops::kAll);
-    failure_of([&] { config.dataset = dataset_files(test, test.path).front().sheet == test.split ? config.dataset : test; });
+// Each file that is read must have rows of the split.
+void choose_test_rows(const SplitColumn& column, DatasetConfig& dataset) {
+  std::string split;
+  std::vector<std::string> paths;
+  for (const auto& [path, values] : column) {
+    if (split.empty()) {
+      split = values.contains("test") ? "test" : value_that_means(values, "test");
+    }
+    if (!split.empty() && values.contains(split)) {
+      paths.push_back(path);
+    }
   }
+  if (split.empty()) {
+    return;
+  }
+  log_info("scoring the rows whose split is {:?}", split);
+  dataset.split = split;
+  if (paths.size() < column.size() || fs::is_directory(dataset.path.front())) {
+    dataset.path = std::move(paths);
+  }
+}
+
+// Data that has a test split is scored on it: a folder's test files, or else the rows that are marked so.
+EvalConfig on_test_split(EvalConfig config) {
+  DatasetConfig data = config.dataset;
+  if (data.split != "test" && !(data.split.empty() && config.task.prompt.empty())) {
+    return config;
+  }
+  const auto is_folder = [](const std::string& path) { return fs::is_directory(path); };
+  SplitColumn column;
+  {
+    const LogFilter said_when_read(LogFilter::Drops::kAll);
+    data.split = "test";
+    bool has_files = false;
+    failure_of(
+        [&] { has_files = std::ranges::all_of(data.path, is_folder) && dataset_files(data, data.path).front().sheet != "test"; });
+    if (has_files) {
+      config.dataset = data;
+      return config;
+    }
+    data.split.clear();
+    failure_of([&] { column = has_local_records(data) ? read_split_column(data) : SplitColumn(); });
+  }
+  choose_test_rows(column, config.dataset);
   return config;
 }
 

@@ -9,7 +9,7 @@ import openpyxl
 import pytest
 from grpo_setup import write_records
 from program import rhea
-from tiny_base import make_base, require_error
+from tiny_base import make_base, read_lines, require_error
 
 COLUMNS = ["dataset.inputs=text", "dataset.outputs=label"]
 
@@ -47,6 +47,16 @@ MARKED = rows("TRAINROW", 40, "train") + rows("TESTROW", 10, "Test")
 def test_the_column_holds_for_any_path(path):
     write("d/all.csv", MARKED, "split")
     assert trained_words(path, *COLUMNS) == {"TRAINROW"}
+
+
+@pytest.mark.parametrize(
+    ("mark", "arguments"), [("Test", ["d/all.csv"]), ("test", ["d"]), ("testing", ["d/all.csv", "dataset.split=test"])]
+)
+def test_eval_scores_the_test_rows(mark, arguments):
+    write("d/all.csv", rows("TRAINROW", 6, "train") + rows("DEVROW", 2, "validation") + rows("TESTROW", 4, mark), "split")
+    write("d/more.csv", rows("TRAINROW", 2, "train"), "split")
+    rhea("eval", "base", *arguments, *COLUMNS, "eval.output=scores", "eval.max_new_tokens=4")
+    assert [example["prompt"] for example in read_lines("scores/examples.jsonl")] == [f"TESTROW {i}" for i in range(4)]
 
 
 def test_the_column_holds_in_a_named_sheet():
