@@ -124,7 +124,18 @@ def test_a_flat_log_loses_its_failed_calls(tmp_path):
     records = [{"messages": [user(f"Q{i}")], "response": text} for i, text in enumerate(["Yes.", *ERRORS])]
     records.append({"messages": [user("Filtered")], "response": "Ye", "finish_reason": "content_filter"})
     records.append({"messages": [user("Lost")], "response": "Ye", "error": "ReadTimeout"})
-    assert '"error" says that the call has failed' in inspect(tmp_path, 1, write(tmp_path, "a.jsonl", records)).stderr
+    data = write(tmp_path, "a.jsonl", records)
+    assert '"error" says that the call has failed' in inspect(tmp_path, 1, data, "dataset.column_map=mark=error").stderr
+
+
+def test_a_text_in_error_may_be_data(tmp_path):
+    data = write(tmp_path, "a.csv", "question,error,answer,status\nA?,,a,Cancelled\nB?,TypeError: x,b,Closed\n")
+    inspect(tmp_path, 2, data, "dataset.inputs=question", "dataset.outputs=answer")
+    data = write(tmp_path, "b.csv", "question,error,answer\nA?,,a\nB?,TypeError: x,b\n")
+    refusal = run(tmp_path, "data inspect", data, check=False)
+    assert refusal.returncode == 2 and "dataset.column_map=mark=error" in refusal.stderr
+    inspect(tmp_path, 2, data, "dataset.column_map=mark=")
+    inspect(tmp_path, 1, write(tmp_path, "c.csv", "prompt,response,error,status\nA?,a,,ok\nB?,b,Timeout,error\n"))
 
 
 def test_gemini_may_give_its_finish_reason_as_an_enum(tmp_path):

@@ -61,7 +61,8 @@ class InstructFormat : public SampleFormat {
       }
     }
     if (!output.empty()) {  // a row to predict has none
-      const std::string defect = response_defect(std::string(output)) + marked_defect(row, sample.unused_fields, columns_, {});
+      std::string defect = response_defect(std::string(output));
+      defect = defect.empty() ? marked_defect(row, sample.unused_fields, columns_, {}) : defect;
       if (!defect.empty()) {
         return skipped_record(defect);
       }

@@ -148,6 +148,18 @@ bool has_place_for_medium(std::string_view text) {
 
 }  // namespace
 
+bool is_unclear_mark(const JsonView& record, const std::string& name) {
+  const bool is_error_text =
+      is_spelling_of(name, {"error"}) && record[name].is_string() && !begins_as_structure(record[name].string());
+  if (!is_error_text) {
+    return has_unclear_status(record, name);
+  }
+  const auto confirms_it = [&](std::string_view other) {
+    return other != name && tells_of_failure(record, std::string(other)) && !has_unclear_status(record, std::string(other));
+  };
+  return tells_of_failure(record, name) && std::ranges::none_of(record.names(), confirms_it);
+}
+
 std::string ending_defect(const JsonView& record, std::span<const std::string> unused) {
   const auto found = std::ranges::find_if(unused, std::bind_front(tells_of_early_end, record));
   return found == unused.end() ? "" : fmt::format("{:?} says that the response was cut off or refused", *found);
@@ -158,7 +170,7 @@ std::string failure_defect(const JsonView& record, std::span<const std::string> 
   if (found == unused.end()) {
     return ending_defect(record, unused);
   }
-  if (has_unclear_status(record, *found)) {  // tables and pairs have no mark in a column map
+  if (is_unclear_mark(record, *found)) {  // tables and pairs have no mark in a column map
     fail_usage("{}: {:?} {}, or is only data. Remove such rows, or rename it", record.file(), *found, kSaysFailed);
   }
   return defect_by_mark(*found, kSaysFailed);
@@ -173,7 +185,7 @@ std::string marked_defect(const JsonView& record, std::span<const std::string> u
     if (named.empty() || (!is_bad && !tells_of_failure(record, name))) {
       continue;
     }
-    const bool is_unclear = is_status_column(name) ? has_unclear_status(record, name) : origin.has_named_columns;
+    const bool is_unclear = is_unclear_mark(record, name) || (!is_status_column(name) && origin.has_named_columns);
     const std::string_view says = is_bad ? "is false, which marks the response as bad" : kSaysFailed;
     if (is_unclear && named == "mark" && !origin.has_request && !origin.has_reply) {
       fail_usage("{}: {:?} {}, or is only data. To skip such rows, add {}. To train on them too, add {}", record.file(), name,

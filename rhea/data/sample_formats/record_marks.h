@@ -17,6 +17,9 @@ struct ChatOrigin {
   bool has_named_columns = false;  // the user has chosen the response
 };
 
+// Tells whether the field may mark a failed call or be data: a status such as "cancelled", or plain text in "error".
+bool is_unclear_mark(const JsonView& record, const std::string& name);
+
 // A finish reason says that the response was cut off or refused.
 std::string ending_defect(const JsonView& record, std::span<const std::string> unused);
 
