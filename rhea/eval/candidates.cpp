@@ -93,7 +93,9 @@ std::vector<bool> find_seen_examples(const Candidate& candidate, const DatasetCo
   if (const auto same = trained_examples_of(candidate)) {
     add_marks(*same, marks);
   }
-  if (record.hashes.empty() && std::ranges::count(marks, true) == 0 &&
+  // As multiple choice, a trained row has other tokens and another answer.
+  const bool knows_examples = !record.hashes.empty() && task.kind != TaskKind::kMultipleChoice;
+  if (!knows_examples && std::ranges::count(marks, true) == 0 &&
       names_training_file(scored, model_of(candidate).description.dataset)) {
     marks.flip();
   }

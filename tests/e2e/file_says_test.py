@@ -100,6 +100,35 @@ def test_a_missing_value_is_no_response():
     assert "nan" not in result.stdout.lower() and "4 of 8 examples: skipped" in result.stderr
 
 
+@pytest.mark.parametrize(
+    "fields",
+    [
+        {"instruction": "Route it", "question": "NEEDED"},
+        {"question": "Who?", "passage": "NEEDED, yes"},
+        {"question": "Which?", "choices": ["NEEDED", "yes"]},
+        {"question": "Which?", "A": "NEEDED", "B": "yes"},
+    ],
+)
+def test_a_part_of_the_question_is_not_dropped(fields):
+    data = write("rows.jsonl", [fields | {"answer": "yes"}] * 4)
+    refusal = inspect(data, check=False)
+    require_error(refusal, "the model would not see")
+    shown, left_out = re.search(r"too, add (.*)\. To leave it out, add (\S+)", refusal.stderr).groups()
+    assert "NEEDED" in inspect(data, *shown.split()).stdout
+    assert "NEEDED" not in inspect(data, left_out).stdout
+
+
+def test_a_field_that_repeats_the_question_is_no_part_of_it():
+    row = {"instruction": "Add", "input": "1 or 2", "output": "3", "user": "ann", "prompt": "Add", "options": ["1", "2"]}
+    assert "1 or 2" in inspect(write("alpaca.jsonl", [row | {"text": "Task: Add\n1 or 2\nResponse: 3"}] * 4)).stdout
+
+
+def test_trained_questions_get_no_verdict_as_multiple_choice():
+    data = write("quiz.csv", [{"question": f"{i}?", "A": "cat", "B": "dog", "answer": "AB"[i % 2]} for i in range(8)])
+    train("run", "base", data, "dataset.column_map=prompt=question", "training.steps=1", "validation.enable=false")
+    assert "scored as training data" in rhea("eval", "run", data).stderr
+
+
 def test_a_list_of_texts_needs_its_meaning():
     data = write("lists.jsonl", [{"prompt": f"{i}?", "response": ["first", "second"][: i + 1]} for i in range(8)])
     refusal = inspect(data, check=False)

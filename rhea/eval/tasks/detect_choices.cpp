@@ -235,6 +235,14 @@ bool maps_a_chat(const DatasetConfig& dataset) {
 
 }  // namespace
 
+std::vector<std::string> choice_fields(const JsonView& record) {
+  const ChoiceLayout layout =
+      find_choice_layout(record, ColumnMap(std::vector<std::string>()), /*is_known=*/false).value_or(ChoiceLayout());
+  const auto list = layout.list.empty() ? std::nullopt : find_field(record, layout.list);
+  const bool has_list = list && (!layout.answer.empty() || !text_list(*list).empty());  // a logged call has "options" too
+  return has_list ? std::vector{layout.list} : layout.columns;
+}
+
 TaskConfig with_detected_choices(const DatasetConfig& dataset, TaskConfig task) {
   if (!task.text.empty() || (!task.prompt.empty() && !task.answer.empty())) {
     return task;

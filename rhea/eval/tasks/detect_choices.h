@@ -2,6 +2,7 @@
 #pragma once
 
 #include "rhea/config/eval_config.h"
+#include "rhea/core/json_view.h"
 
 namespace rhea {
 
@@ -9,5 +10,8 @@ namespace rhea {
 // Choices are a list or an object `choices` or `options`, ARC's `choices.text`, or columns such as A, B, ... or option_1,
 // option_2, ... Throws UsageError if it cannot tell their question and answer, and for a task that stays incomplete.
 TaskConfig with_detected_choices(const DatasetConfig& dataset, TaskConfig task);
+
+// Returns the paths of the fields that hold the record's choices; none if it has no choices.
+std::vector<std::string> choice_fields(const JsonView& record);
 
 }  // namespace rhea

@@ -148,6 +148,7 @@ void resolve_new_finetune(FinetuneConfig& config, const KeyTable& keys, const Ea
   }
   reject_listed_responses(config.dataset);
   if (!earlier.position) {
+    reject_unread_question(config.dataset);
     reject_unclear_labels(config.dataset);
   }
   check_unseen_pictures(config.dataset, sees_pictures);

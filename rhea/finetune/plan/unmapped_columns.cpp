@@ -4,6 +4,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/failure.h"
 #include "rhea/core/log.h"
+#include "rhea/core/text.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/sample_formats/build_format.h"
@@ -13,6 +14,9 @@
 #include "rhea/data/sample_formats/detect_format.h"
 #include "rhea/data/sample_formats/record_fields.h"
 #include "rhea/data/table/table_dataset.h"
+#include "rhea/eval/tasks/detect_choices.h"
+
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <map>
@@ -49,6 +53,54 @@ std::string idle_label_column(const DatasetConfig& dataset, const JsonView& reco
   return found == unused.end() ? "" : *found;
 }
 
+// Without an "assistant", "user" is more often a name.
+bool may_hold_question(const JsonView& record, std::string_view field) {
+  const std::string name = canonical_field_name(field);
+  if (name == "user" || name == "human") {
+    return match_field(record, "assistant").has_value();
+  }
+  return name == "text" || name == "passage" || is_one_of_fields(name, kPromptNames) || is_one_of_fields(name, kInputNames);
+}
+
+// Returns the fields that may belong to the question, and whose text the model would not see.
+std::vector<std::string> unread_fields(const JsonView& record, const ChatSchema& schema) {
+  const std::string prompt = field_text(record, schema.prompt);
+  const std::string seen = fmt::format("{}\n{}\n{}", field_text(record, schema.system), prompt, field_text(record, schema.input));
+  const auto is_seen = [&seen](const std::string& text) { return seen.find(trimmed(text)) != std::string::npos; };
+  const auto is_shown = [&](const std::string& field) {
+    const std::vector<std::string> items = text_list(field_at(record, field));
+    return items.empty() ? is_seen(field_text(record, field)) : std::ranges::all_of(items, is_seen);
+  };
+  std::vector<std::string> unread = choice_fields(record);
+  if (std::ranges::all_of(unread, is_shown)) {
+    unread.clear();
+  }
+  for (const std::string_view name : record.names()) {
+    const std::string text = may_hold_question(record, name) && !schema.uses(name) ? field_text(record, name) : "";
+    if (!is_seen(text) && text.find(trimmed(prompt)) == std::string::npos && text != field_text(record, schema.response)) {
+      unread.emplace(unread.begin(), name);
+    }
+  }
+  return unread;
+}
+
+std::string unread_question_error(const JsonView& record, const ChatSchema& schema, const std::vector<std::string>& unread,
+                                  const ColumnMap& map, bool takes_tables) {
+  std::vector<std::string_view> inputs = {schema.prompt, schema.input};
+  std::erase(inputs, "");
+  inputs.insert(inputs.end(), unread.begin(), unread.end());
+  std::string remedy = "join these fields in one";
+  if (takes_tables && (inputs.size() > 2 || !choice_fields(record).empty())) {
+    remedy = fmt::format("add {} {}", columns_setting("dataset.inputs", inputs),
+                         columns_setting("dataset.outputs", std::array{schema.response}));
+  } else if (inputs.size() == 2) {
+    remedy = "add " + map.setting_with({{"input", unread.front()}});
+  }
+  return fmt::format("{}: the prompt is {:?}, so the model would not see {:?}. To show that too, {}. To leave it out, add {}",
+                     record.file(), schema.prompt, fmt::join(unread, ", "), remedy,
+                     map.setting_with({{"prompt", std::string(schema.prompt)}}));
+}
+
 }  // namespace
 
 bool complete_column_map(DatasetConfig& dataset) {
@@ -83,6 +135,37 @@ bool complete_column_map(DatasetConfig& dataset) {
     dataset.column_map.push_back(part + "=");
   }
   return !unmapped.empty();
+}
+
+void reject_unread_question(const DatasetConfig& dataset) {
+  constexpr int kSurveyedRecords = 1000;
+  const DataFormat format = spec_of(dataset).format;
+  const ColumnMap map(dataset.column_map);
+  const auto names_prompt = [](const ColumnMap::Entry& entry) { return is_one_of_fields(entry.first, kPromptNames); };
+  if ((format != DataFormat::kChat && format != DataFormat::kPrompt) || is_table(dataset) ||
+      std::ranges::any_of(map.entries(), names_prompt)) {
+    return;
+  }
+  for (const std::string& path : dataset.path) {
+    std::string error;
+    int records = 0;
+    int incomplete = 0;
+    failure_of([&] {  // building the dataset reports a record that cannot be read, with advice
+      const ChatRecordReader reader(dataset.column_map, /*reads_prompts=*/format == DataFormat::kPrompt);
+      visit_records(dataset_files(dataset, {path}), mapped_columns(dataset.column_map), [&](const JsonView& record) {
+        const ChatSchema schema = reader.find_schema(record).value_or(ChatSchema());
+        const bool is_plain = !schema.prompt.empty() && !schema.has_request && !field_at(record, schema.prompt).is_array();
+        const std::vector<std::string> unread = is_plain ? unread_fields(record, schema) : std::vector<std::string>();
+        if (!unread.empty() && incomplete++ == 0) {
+          error = unread_question_error(record, schema, unread, map, /*takes_tables=*/format == DataFormat::kChat);
+        }
+        return ++records < kSurveyedRecords;
+      });
+    });
+    if (10 * incomplete > records) {  // a copy of the prompt may differ from it in a few records
+      fail_usage("{}", error);
+    }
+  }
 }
 
 void reject_unclear_labels(const DatasetConfig& dataset) {
