@@ -119,7 +119,7 @@ fs::path place_of_description(const Pretrained& source) {
   return fs::exists(fs::path(source.base) / kProvenanceName) ? fs::path(source.base) : source.tokenizer;
 }
 
-// Checkpoints and earlier results only name their template file.
+// Runs of earlier versions only name their template file.
 void warn_of_edited_template(const fs::path& file, const fs::path& weights) {
   if (file.extension() == ".jinja" && fs::exists(file) && fs::exists(weights) &&
       fs::last_write_time(file) > fs::last_write_time(weights)) {

@@ -98,7 +98,19 @@ def test_a_template_is_tokenized_as_in_training(root, monkeypatch):
     run, file = scores(root, root / "run", root / "x.gguf", f"dataset.path={root}/chats.jsonl")
     assert file["loss"] == pytest.approx(run["loss"], rel=1e-4)
     (root / "prompt.jinja").write_text("{{ n }} system ")
-    assert warnings_of(predict(root, "run/checkpoint")[1], "is newer than")
+    assert 'template "{{ n }} user "' in predict(root, "run/checkpoint")[1].stderr
+
+
+def test_a_run_keeps_the_text_of_its_template(root):
+    write_records(root / "chats.jsonl", TICKETS)
+    (root / "prompt.jinja").write_text("{{ body }}\n")
+    reading = [f"dataset.prompt_template={root}/prompt.jinja", "dataset.column_map=output=input", "validation.share=0"]
+    finetune(root, *reading)
+    (root / "prompt.jinja").write_text("{{ question }}\n")
+    assert "holds a run with other settings" in finetune(root, *reading, check=False).stderr
+    rhea("resume", root / "run", "training.steps=5")
+    description = json.loads((root / "run/adapter/rhea.json").read_text())["description"]
+    assert (description["result.step"], description["dataset.prompt_template"]) == (5, "{{ body }}\n")
 
 
 def test_predict_writes_an_empty_row_as_json(root):

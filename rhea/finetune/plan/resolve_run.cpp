@@ -8,6 +8,7 @@
 #include "rhea/config/run_config.h"
 #include "rhea/config/spec/earlier_runs.h"
 #include "rhea/config/spec/resolve.h"
+#include "rhea/core/files.h"
 #include "rhea/core/log.h"
 #include "rhea/core/process/launched_ranks.h"
 #include "rhea/data/resolved_dataset.h"
@@ -209,6 +210,17 @@ void resolve_finetune(FinetuneConfig& config, const KeyTable& keys, const RunPla
   }
 }
 
+// The run saves the text, so that an edit of the file cannot change its prompts. One that has saved the name resumes with that.
+void read_template_file(TrainConfig& config) {
+  if (!config.dataset.prompt_template.ends_with(".jinja")) {
+    return;
+  }
+  const LoadedRun loaded = find_loaded_run(config);
+  if (!loaded.resumes || loaded.spec == nullptr || !loaded.spec->setting("dataset.prompt_template").ends_with(".jinja\"")) {
+    config.dataset.prompt_template = read_file(config.dataset.prompt_template);
+  }
+}
+
 // A run that loads a data position keeps the split that it began with.
 void survey_pretraining_data(TrainConfig& config, const KeyTable& keys) {
   const LoadedRun loaded = find_loaded_run(config);
@@ -259,17 +271,21 @@ void provide_model_facts(FinetuneConfig& config) {
 
 void resolve_run(KeyTable& keys, const RunPlace* place) {
   TrainConfig* config = keys.train_config();
+  if (config == nullptr) {
+    return;
+  }
+  read_template_file(*config);
   if (auto* classifier = dynamic_cast<ClassifierConfig*>(config)) {
     resolve_label_table(*classifier, keys);
   } else if (auto* finetune = dynamic_cast<FinetuneConfig*>(config)) {
     resolve_finetune(*finetune, keys, place);
-  } else if (config != nullptr) {
+  } else {
     survey_pretraining_data(*config, keys);
   }
   if (auto* pretrain = dynamic_cast<PretrainConfig*>(config)) {
     resolve_pretraining(*pretrain, keys, place);
   }
-  if (config != nullptr && holds_out_examples(config->validation)) {
+  if (holds_out_examples(config->validation)) {
     plan_passages(config->dataset, /*cuts_any_large_file=*/has_auto_flavor(*config));
   }
 }
