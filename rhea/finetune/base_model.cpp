@@ -356,7 +356,7 @@ Provenance plan_finetune(const FinetuneConfig& config, const RunFolder& folder, 
                          const Tokenizer& tokenizer, const std::string& fingerprint) {
   learn_answer_end(base, config.dataset, dataset, tokenizer, folder.start().resumes);
   const UsedTokens used = find_added_tokens(dataset, tokenizer);
-  keep_response_tokens(config, used, tokenizer, base);
+  keep_response_tokens(config, used, tokenizer, base, folder.start().resumes);
   record_prompt_settings(config.dataset, dataset, tokenizer, base);
   if (config.dataset.thinking == "auto" && (base.thinking == kThinkingOn || base.thinking == kThinkingOff)) {
     folder.spec().data.thinking = base.thinking == kThinkingOn ? ThinkingChoice::kOn : ThinkingChoice::kOff;

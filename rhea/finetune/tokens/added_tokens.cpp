@@ -102,7 +102,8 @@ UsedTokens find_added_tokens(const Dataset& dataset, const Tokenizer& tokenizer)
   return used;
 }
 
-void keep_response_tokens(const FinetuneConfig& config, const UsedTokens& used, const Tokenizer& tokenizer, Pretrained& base) {
+void keep_response_tokens(const FinetuneConfig& config, const UsedTokens& used, const Tokenizer& tokenizer, Pretrained& base,
+                          bool resumes) {
   const DatasetConfig dataset = resolve_format(config.dataset);
   if (dataset.format == "text") {
     return;
@@ -120,10 +121,11 @@ void keep_response_tokens(const FinetuneConfig& config, const UsedTokens& used, 
     return;
   }
   if (!can_edit_tokenizer(base)) {
-    log_warning(
-        "the responses hold the special tokens {}, which generated text will lack, because the model has no tokenizer.json",
-        tokens);
-    return;
+    if (resumes) {
+      return;  // an earlier version has begun this run
+    }
+    fail_usage("the responses hold the special tokens {}, which a model without a tokenizer.json cannot write. Remove them",
+               tokens);
   }
   unmark_special_tokens(base, tokens, config.dataset.cache_folder);
   log_info(

@@ -23,7 +23,8 @@ struct UsedTokens {
 UsedTokens find_added_tokens(const Dataset& dataset, const Tokenizer& tokenizer);
 
 // Rhea, llama.cpp and vLLM leave special tokens out of a response. So those that the responses hold, and that the chat template
-// does not write, become ordinary tokens in base.tokenizer, which the run then saves.
-void keep_response_tokens(const FinetuneConfig& config, const UsedTokens& used, const Tokenizer& tokenizer, Pretrained& base);
+// does not write, become ordinary tokens in base.tokenizer, which the run then saves. Throws UsageError if it cannot be edited.
+void keep_response_tokens(const FinetuneConfig& config, const UsedTokens& used, const Tokenizer& tokenizer, Pretrained& base,
+                          bool resumes);
 
 }  // namespace rhea
