@@ -58,6 +58,11 @@ def test_fragments_have_equal_bytes(folder):
     assert changed.mean(axis=1) == pytest.approx([1 / 3] * 3, abs=0.02)
 
 
+def test_each_fragment_needs_a_round(folder):
+    result = rhea("run", "pretrain_diloco", *tiny(folder, training__steps=2, fault_tolerance__num_fragments=3), check=False)
+    assert result.returncode == 2 and "each fragment needs a round" in result.stderr, result.stderr
+
+
 def test_a_stored_run_with_other_fragments_trains_on(folder):
     """The fixture has the first checkpoint of such a job, and the last loss after that release had resumed it."""
     shutil.unpack_archive(ROOT / "tests/data/versions/3d9d9048/diloco.tar.xz", folder)

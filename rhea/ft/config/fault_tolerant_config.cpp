@@ -195,6 +195,10 @@ void FaultTolerantConfig::check_recipe() const {
 }
 
 void DilocoConfig::check_recipe() const {
+  if (num_fragments > training.steps) {
+    fail_usage("fault_tolerance.num_fragments = {} exceeds training.steps = {}, but each fragment needs a round to be trained",
+               num_fragments, training.steps);
+  }
   if (fragment_sync_delay >= fault_tolerance.sync_steps) {
     fail_usage("fault_tolerance.fragment_sync_delay = {} must be less than fault_tolerance.sync_steps = {}", fragment_sync_delay,
                fault_tolerance.sync_steps);

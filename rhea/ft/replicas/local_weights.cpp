@@ -1,7 +1,6 @@
 #include "rhea/ft/replicas/local_weights.h"
 
 #include "rhea/core/error.h"
-#include "rhea/core/log.h"
 #include "rhea/distributed/process_group.h"
 #include "rhea/ft/config/fault_tolerant_config.h"
 #include "rhea/ft/groups/int8_all_reduce.h"
@@ -55,12 +54,6 @@ std::vector<std::int64_t> assign_fragments(const Model& model, const DilocoConfi
     if (parameter.is_trained()) {
       sizes_and_indices.emplace_back(parameter.numel(), std::ssize(sizes_and_indices));
     }
-  }
-  const std::int64_t most = std::min<std::int64_t>(std::ssize(sizes_and_indices), config.training.steps);
-  if (most > 0 && config.num_fragments > most) {
-    log_warning(
-        "fault_tolerance.num_fragments = {} is more than the tensors or the rounds, so some rounds or tensors train nothing",
-        config.num_fragments);
   }
   std::ranges::sort(sizes_and_indices, std::greater());
   std::vector<std::int64_t> fragment_of(sizes_and_indices.size());
