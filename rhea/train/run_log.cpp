@@ -449,10 +449,6 @@ void RunLog::finish(const Progress& progress, const Budget& budget, const std::s
   } else if (resumed_step_ == progress.step && !progress.stopped) {
     log_warning("the run had ended already, so nothing was trained now. For a new run, choose another job.dump_folder");
   }
-  const bool trained = progress.skipped_steps < progress.step;
-  if (!trained && progress.step > 0) {
-    warn_about("training", "nothing was trained: all {} steps were skipped", progress.step);
-  }
   if (validation_loss_) {
     const DetailScope details(ends_with_scores(config_));
     const std::string unit = fmt::format(" nats per token (perplexity {:.2f})", std::exp(*validation_loss_));
@@ -466,7 +462,7 @@ void RunLog::finish(const Progress& progress, const Budget& budget, const std::s
   } else if (progress.stopped) {
     log_info("to continue: run the same command again, or rhea resume {}", shell_word(folder));
   }
-  if (config_.metrics.final_plot && progress.step > 1 && trained) {
+  if (config_.metrics.final_plot && progress.step > 1 && progress.skipped_steps < progress.step) {
     print_final_plot(config_);
   }
 }

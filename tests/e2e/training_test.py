@@ -179,6 +179,14 @@ def says_when_nothing_was_trained(folder):
     require(not losses(f"{folder}/untrained"), "metrics.jsonl has losses of steps without a target")
 
 
+def test_a_run_whose_every_step_overflows_fails(folder):
+    """The gradient of a single label overflows at the first loss scale."""
+    few = {"training__seq_len": 1, "training__local_batch_size": 1, "training__global_batch_size": 1, "training__steps": 1}
+    values = tiny(folder, **few, model__name="gpt2", training__mixed_precision_param="float16")
+    result = rhea("run", "pretrain", *values, check=False)
+    assert result.returncode == 2 and "because their fp16 gradients overflowed" in result.stderr, result.stderr
+
+
 def keeps_the_chat_template(folder):
     """A run's folder is enough to go on with chats: its tokenizer/ has the template, also one that was named."""
     folder = pathlib.Path(folder)

@@ -129,14 +129,18 @@ void remove_targets(std::vector<Batch>& batches) {
   }
 }
 
-// A step that is skipped for an overflow has a loss.
-void require_some_target(const Progress& progress) {
-  if (progress.step > 0 && progress.skipped_steps >= progress.step && !std::isfinite(progress.loss) && !progress.stopped) {
-    fail_usage(
-        "nothing was trained: all {} steps were skipped, because they had no targets. Try a larger training.seq_len, "
-        "dataset.packing=greedy, more steps, or another dataset.train_on",
-        progress.step);
+// A step that is skipped for an overflow has a loss. DiLoCo counts the local steps that overflow, of which a step has many.
+void require_some_update(const TrainingState& state) {
+  const Progress& progress = state.progress;
+  const bool has_loss = std::isfinite(progress.loss);
+  if (progress.step == 0 || progress.skipped_steps < progress.step || progress.stopped ||
+      (has_loss && state.outer_optimizer != nullptr)) {
+    return;
   }
+  fail_usage("nothing was trained: all {} steps were skipped, because {}", progress.step,
+             has_loss ? "their fp16 gradients overflowed. Try more steps, or training.mixed_precision_param=float32"
+                      : "they had no targets. Try a larger training.seq_len, dataset.packing=greedy, more steps, or another "
+                        "dataset.train_on");
 }
 
 // If the stream fails on any rank, all ranks stop before this step, so that they can save.
@@ -239,7 +243,7 @@ void end_step(RunContext& run, const StepLosses& losses, const StepTotals& total
 
 void end_run(RunContext& run, bool saves) {
   const Progress& progress = run.state.progress;
-  require_some_target(progress);
+  require_some_update(run.state);
   const std::string last_checkpoint = saves ? run.checkpointer.finish(run.state, /*run_is_complete=*/!progress.stopped) : "";
   if (!is_validation_step(run) || lacks_last_validation(run)) {
     run_validation(run);
