@@ -26,16 +26,15 @@ namespace rhea {
 namespace {
 
 // Returns nothing unless the column holds labels. Rare ones leave it open, and a set is open if it has too many.
-std::vector<std::string> labels_of_open_column(const DatasetConfig& earlier, TableSpec table, const OutputColumn& column) {
+std::vector<std::string> labels_of_open_column(const TableRecords& rows, TableSpec table, const OutputColumn& column) {
   const ColumnRule rule = table.rule(column.name);
   const bool is_set = rule.kind == ColumnKind::kSet;
   table.outputs = {column};
-  const auto rows = table_records(earlier);
-  if (!is_set && (rule.kind != ColumnKind::kExact || column.is_slot || find_rare_labels(*rows, table).empty())) {
+  if (!is_set && find_rare_labels(rows, table).empty()) {
     return {};
   }
   std::set<std::string> labels;
-  rows->visit([&](const JsonView& record) {
+  rows.visit([&](const JsonView& record) {
     const std::string cell = plain_label(labelled_cells(record, labelled_columns(record, table.output_names())).front());
     labels.merge(is_set ? labels_of_cell(cell, rule.separator) : std::set{cell});
     return true;
@@ -53,9 +52,14 @@ TableSpec learned_labels(const DatasetConfig& own, const ParentModel& parent) {
   DatasetConfig earlier = own;
   earlier.path = spec.earlier.paths;
   earlier.subset = parent.dataset.subset;
+  std::optional<TableRecords> rows;  // decoded for the first column that needs them
   for (OutputColumn& column : table.outputs) {
-    if (!earlier.path.empty() && column.values.empty() && table.rule(column.name).labels.empty()) {
-      failure_of([&] { column.values = labels_of_open_column(earlier, table, column); });
+    const ColumnRule rule = table.rule(column.name);
+    const bool may_hold_labels = rule.kind == ColumnKind::kSet || (rule.kind == ColumnKind::kExact && !column.is_slot);
+    if (may_hold_labels && !earlier.path.empty() && column.values.empty() && rule.labels.empty()) {
+      failure_of([&] {
+        column.values = labels_of_open_column(rows ? *rows : rows.emplace(earlier, TableRecords::Reads::kOnce), table, column);
+      });
     }
   }
   return table;
@@ -104,11 +108,10 @@ std::vector<std::string> with_earlier_files(std::vector<std::string> earlier, co
 }
 
 // A file that was saved again or corrected is still the model's, unlike one that is new or has other rows.
-bool is_mostly_trained(const TableRecords& rows, std::size_t file, const FinetuneConfig& config) {
-  const TrainedExamples trained = recorded_examples(config.model.path, *saved_runs_of(config.job)).value_or(TrainedExamples());
+bool is_mostly_trained(const TableRecords& rows, std::size_t file, const DatasetConfig& dataset, const TrainedExamples& trained) {
   std::int64_t balance = 0;
   rows.visit_file(file, [&](const JsonView& record) {
-    balance += std::ranges::binary_search(trained.hashes, hash_of_cells(record, config.dataset.inputs)) ? 1 : -1;
+    balance += std::ranges::binary_search(trained.hashes, hash_of_cells(record, dataset.inputs)) ? 1 : -1;
     return true;
   });
   return balance > 0;
@@ -130,10 +133,11 @@ DatasetConfig with_earlier_rows(const FinetuneConfig& config, const ParentModel&
   const auto began =
       std::filesystem::last_write_time(run != nullptr ? run->config.path : std::filesystem::path(config.model.path));
   const auto rows = table_records(earlier);
+  const TrainedExamples trained = recorded_examples(config.model.path, *saved_runs_of(config.job)).value_or(TrainedExamples());
   for (std::size_t file = 0; file < rows->files().size(); ++file) {
     const std::filesystem::path& path = rows->files()[file].path;
     if (std::filesystem::last_write_time(path) > began &&
-        (!is_mostly_trained(*rows, file, config) || count_unseen_labels(both, learned) > 0)) {
+        (!is_mostly_trained(*rows, file, own, trained) || count_unseen_labels(both, learned) > 0)) {
       fail("{} is newer than the model, and does not hold what it was trained on", path.string());
     }
   }
