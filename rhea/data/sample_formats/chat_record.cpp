@@ -31,7 +31,6 @@ const std::vector<std::string> kMappableChatFields = {"mark",        "reasoning"
                                                       "tools",       "prompt",    "response", "input",         "history",
                                                       "instruction", "output",    "question", "answer",        "completion"};
 constexpr std::string_view kMappedPromptNames[] = {"prompt", "instruction", "question"};
-constexpr const char* kFailedReply = "the logged response is an error";
 
 bool maps(const ColumnMap& columns, std::string_view name) {
   return std::ranges::count(columns.entries(), name, &ColumnMap::Entry::first) > 0;
@@ -76,11 +75,6 @@ std::string whole_list_setting(const ColumnMap& columns, std::span<const std::st
   return columns.setting_with({{name, fmt::format("{}{}", field, kWholeList)}});
 }
 
-bool is_mixed_list(const JsonView& list) {
-  const std::vector<JsonView> items = list.items();
-  return !std::ranges::all_of(items, &JsonView::is_string) && std::ranges::none_of(items, &JsonView::is_object);
-}
-
 // Of several right answers, the first is trained on.
 std::string response_cell(const JsonView& record, const ChatSchema& schema, const ColumnMap& columns) {
   const std::string_view field = schema.response;
@@ -91,16 +85,16 @@ std::string response_cell(const JsonView& record, const ChatSchema& schema, cons
   if (!value || !value->is_array() || is_list_response(record, field)) {
     return field_text(record, field);
   }
-  if (is_mixed_list(*value)) {
+  const std::vector<JsonView> items = value->items();
+  if (std::ranges::all_of(items, &JsonView::is_string)) {
+    return items.empty() ? "" : std::string(items.front().string());
+  }
+  if (std::ranges::none_of(items, &JsonView::is_object)) {
     value->refuse(
         R"(a list of alternative responses must hold only strings, as in ["8", "eight"]. If the whole list is the response, add {})",
         whole_list_setting(columns, kResponseNames, "response", field));
   }
-  const std::vector<std::string> answers = text_list(*value);
-  if (!answers.empty()) {
-    return answers.front();
-  }
-  return value->items().empty() ? "" : field_text(record, field);
+  return field_text(record, field);
 }
 
 // After messages, a list of content parts is no task's answer.
@@ -142,17 +136,17 @@ void append_response(const JsonView& record, const ChatSchema& schema, const std
   }
 }
 
-// Responses inside a prompt are context.
-void mask_prompt(std::span<jinja::Value> messages) {
-  for (jinja::Value& message : messages) {
-    message = with_field(message, "weight", 0);
-  }
-}
-
 // A call that ended normally may have an error as its answer.
-bool is_failed_reply(const JsonView& record, const ChatSchema& schema) {
-  return is_error_envelope(field_at(record, schema.response)) && !has_predicted_response(record) &&
-         stated_ending(record) != ReplyEnding::kNormal;
+void append_logged_response(const JsonView& record, const ChatSchema& schema, const std::string& text, ChatRecord& chat) {
+  if (std::string defect = response_defect(text); !defect.empty()) {
+    chat = {.defect = std::move(defect)};
+    return;
+  }
+  append_response(record, schema, text, chat);
+  if (is_error_envelope(field_at(record, schema.response)) && !has_predicted_response(record) &&
+      stated_ending(record) != ReplyEnding::kNormal) {
+    chat = {.defect = "the logged response is an error"};
+  }
 }
 
 // Messages that end without a response may have it in a field of its own, which the schema then names. A field such as "answer"
@@ -169,16 +163,8 @@ void append_separate_response(const JsonView& record, const ColumnMap& columns, 
     }
     return;
   }
-  const std::string response = response_cell(record, schema, columns);
-  if (std::string defect = response_defect(response); !defect.empty()) {
-    chat = {.defect = std::move(defect)};
-    return;
-  }
-  mask_prompt(chat.messages);
-  append_response(record, schema, response, chat);
-  if (is_failed_reply(record, schema)) {
-    chat = {.defect = kFailedReply};
-  }
+  mask_messages(chat.messages);
+  append_logged_response(record, schema, response_cell(record, schema, columns), chat);
 }
 
 ChatRecord read_exchange(const JsonView& record, const ChatSchema& schema, const ColumnMap& columns, bool reads_prompts) {
@@ -205,7 +191,7 @@ ChatRecord read_exchange(const JsonView& record, const ChatSchema& schema, const
   if (turns.empty()) {
     append_prompt(record, schema, columns, prompt, chat.messages);
   }
-  mask_prompt(std::span(chat.messages).subspan(history));
+  mask_messages(std::span(chat.messages).subspan(history));  // responses inside a prompt are context
   if (!reads_prompts) {
     append_response(record, schema, turns.empty() ? response : std::string(trimmed(response)), chat);
   } else if (is_assistant(chat.messages.back())) {
@@ -214,25 +200,14 @@ ChatRecord read_exchange(const JsonView& record, const ChatSchema& schema, const
   return chat;
 }
 
-std::string missing_response_defect(const JsonView& record, const ColumnMap& columns) {
-  if (is_batch_request(record)) {
-    return kHalfOfBatch;
-  }
-  return fmt::format("the logged call has no response. If a field holds it, add {}",
-                     columns.setting_with({{"response", "COLUMN"}}));
-}
-
 // Some logs keep only the text of a reply.
 void append_logged_text(const JsonView& record, const ChatSchema& schema, const ColumnMap& columns, ChatRecord& chat) {
   const std::string text = response_cell(record, schema, columns);
-  if (std::string defect = response_defect(text); !defect.empty()) {
-    chat = {.defect = schema.response.empty() ? missing_response_defect(record, columns) : std::move(defect)};
+  append_logged_response(record, schema, text, chat);
+  if (!chat.defect.empty()) {
     return;
   }
-  append_response(record, schema, text, chat);
-  if (is_failed_reply(record, schema)) {
-    chat = {.defect = kFailedReply};
-  } else if (is_broken_structure(text) && stated_ending(record) != ReplyEnding::kNormal) {
+  if (is_broken_structure(text) && stated_ending(record) != ReplyEnding::kNormal) {
     chat = {.defect = "the logged response is JSON that is cut short"};
   } else if (field_at(record, schema.response).is_object() && columns.entries().empty() && !has_predicted_response(record)) {
     chat = {.defect =
@@ -248,9 +223,14 @@ ChatRecord read_call(const JsonView& record, const ChatSchema& schema, const Col
   }
   ChatRecord chat = LoggedRequest(field_at(record, schema.prompt)).read();
   chat.origin.has_request = true;
-  mask_prompt(chat.messages);
+  mask_messages(chat.messages);
   if (reads_prompts || !chat.defect.empty()) {
     return chat;
+  }
+  if (schema.response.empty()) {
+    return {.defect = is_batch_request(record) ? kHalfOfBatch
+                                               : "the logged call has no response. If a field holds it, add " +
+                                                     columns.setting_with({{"response", "COLUMN"}})};
   }
   ChatRecord reply = reply_of_record(record, schema);
   if (!reply.defect.empty()) {
@@ -335,10 +315,6 @@ bool has_prose_history(const JsonView& record) {
   return !text.empty() && !text.starts_with('[');
 }
 
-bool has_prompt_field(const JsonView& record) {
-  return std::ranges::any_of(kPromptNames, [&record](std::string_view name) { return match_field(record, name).has_value(); });
-}
-
 // `rhea predict` leaves a chat's earlier answer in its messages, beside the new one.
 void replace_response(const JsonView& record, const ColumnMap& columns, std::string_view field, ChatSchema& schema,
                       ChatRecord& chat) {
@@ -369,13 +345,6 @@ bool is_glaive_schema(const JsonView& record, const ChatSchema& schema) {
   return schema.messages == "chat" && is_glaive_record(record);
 }
 
-ChatRecord read_whole_chat(const JsonView& record, const ChatSchema& schema) {
-  if (is_glaive_schema(record, schema)) {
-    return read_glaive_record(record);
-  }
-  return {.messages = read_conversation(field_at(record, schema.messages))};
-}
-
 // Without a response, a request may also be the prompt of a pair, or a whole chat in a wrapper.
 bool is_other_than_call(const JsonView& record, const ChatSchema& schema) {
   return schema.response.empty() &&
@@ -397,7 +366,11 @@ ChatRecord read_messages_of(const JsonView& record, const ChatSchema& schema, co
     if (schema.has_request) {
       return read_call(record, schema, columns, reads_prompts);
     }
-    return schema.messages.empty() ? read_exchange(record, schema, columns, reads_prompts) : read_whole_chat(record, schema);
+    if (schema.messages.empty()) {
+      return read_exchange(record, schema, columns, reads_prompts);
+    }
+    return is_glaive_schema(record, schema) ? read_glaive_record(record)
+                                            : ChatRecord{.messages = read_conversation(field_at(record, schema.messages))};
   } catch (const Error&) {
     if (!schema.has_request && find_reply_field(record, schema.messages).empty()) {
       throw;
@@ -633,8 +606,7 @@ ChatRecord ChatRecordReader::read_unchecked(const JsonView& record) const {
     if (std::string defect = enclosing_reply_defect(record, schema.response); !defect.empty()) {
       return {.defect = std::move(defect)};
     }
-  }
-  if (reads_prompts_) {
+  } else {
     chat.reference_messages = append_reference(record, schema, chat);
   }
   prepend_system_prompt(record, schema, chat);

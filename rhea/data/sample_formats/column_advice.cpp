@@ -113,8 +113,7 @@ std::string nested_text_path(const JsonView& field, const std::string& path) {
 
 std::string nested_response_advice(const JsonView& record, const ColumnMap& columns, std::string_view name) {
   const std::string path = nested_text_path(record[name], std::string(name));
-  const bool has_prompt = std::ranges::any_of(kPromptNames, [&](auto prompt) { return match_field(record, prompt).has_value(); });
-  if (path.empty() || !has_prompt) {
+  if (path.empty() || !has_prompt_field(record)) {
     return fmt::format(". The response in {:?} is nested: dataset.column_map takes paths, such as answers.text or output.0",
                        name);
   }
@@ -152,7 +151,7 @@ std::string_view field_with_word(const JsonView& record, std::span<const std::st
 
 // Returns the text column that is likeliest a pair's prompt; empty if the reader finds one by its name, or there is none.
 std::string_view unnamed_prompt(const JsonView& record, std::string_view better, std::string_view worse) {
-  if (std::ranges::any_of(kPromptNames, [&](auto name) { return match_field(record, name).has_value(); })) {
+  if (has_prompt_field(record)) {
     return {};
   }
   std::vector<std::string_view> others;

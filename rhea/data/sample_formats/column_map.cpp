@@ -5,12 +5,10 @@
 #include "rhea/core/shell_word.h"
 #include "rhea/data/readers/field_advice.h"
 #include "rhea/data/readers/field_names.h"
-#include "rhea/tokenizers/text/pattern.h"
 
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <cctype>
 
 namespace rhea {
 namespace {
@@ -79,12 +77,8 @@ ColumnMap::ColumnMap(const std::vector<std::string>& entries, std::span<const st
 }
 
 std::string_view ColumnMap::column_of(std::string_view name) const {
-  for (const auto& [known, column] : entries_) {
-    if (known == name) {
-      return column;
-    }
-  }
-  return name;
+  const auto found = std::ranges::find(entries_, name, &Entry::first);
+  return found == entries_.end() ? name : std::string_view(found->second);
 }
 
 std::optional<JsonView> ColumnMap::find(const JsonView& row, std::string_view name) const {

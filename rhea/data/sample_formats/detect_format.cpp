@@ -57,7 +57,6 @@ void reject_records_named_as_text(const SourceFile& file) {
                file.path.string(), is_table ? ".csv" : ".jsonl");
   }
   // Agents save their trajectories under endings of their own.
-
   const std::size_t key = beginning.find_first_not_of("[{ \t\r\n");
   const bool is_json = key != std::string::npos && beginning[key] == '"' && beginning.find('{') < key;
   if (is_json && has_key_text(std::string(beginning), "role") && has_key_text(std::string(beginning), "content")) {
@@ -82,7 +81,7 @@ std::function<ChatRecord(const JsonView&)> chat_reader(const std::vector<std::st
   }
   return [columns = pair_columns(column_map), reading](const JsonView& record) {
     const PairRecord pair = read_pair(record, columns, reading);
-    return pair.defect.empty() ? ChatRecord{.messages = pair.chats[0], .tools = pair.tools} : ChatRecord();
+    return ChatRecord{.messages = pair.chats[0], .tools = pair.tools};
   };
 }
 

@@ -38,16 +38,14 @@ class InstructFormat : public SampleFormat {
         columns_(options.column_map),
         prompt_(std::move(prompt)),
         variables_(names_in_tags(prompt_.source())) {
-    for (const std::string& name : variables_) {
-      if (name != "output") {
-        inputs_.emplace_back(columns_.column_of(name));
-      }
-    }
-    variables_.emplace("output");
+    variables_.erase("output");
   }
 
   [[nodiscard]] std::vector<std::string> template_columns() const override {
-    std::vector<std::string> names = inputs_;
+    std::vector<std::string> names;
+    for (const std::string& name : variables_) {
+      names.emplace_back(columns_.column_of(name));
+    }
     names.emplace_back(columns_.column_of("output"));
     return names;
   }
@@ -84,7 +82,7 @@ class InstructFormat : public SampleFormat {
   [[nodiscard]] std::string prompt_cells(const JsonView& row) const {
     std::string prompt;
     for (const std::string& name : variables_) {
-      if (const auto field = columns_.find(row, name); field && name != "output") {
+      if (const auto field = columns_.find(row, name)) {
         prompt += field->is_string() ? std::string(field->string()) : field->to_json();
       }
     }
@@ -102,7 +100,7 @@ class InstructFormat : public SampleFormat {
     try {
       return prompt_.render_prompt(variables);
     } catch (const Error&) {
-      const auto has_value = [&](const std::string& name) { return name != "output" && columns_.find(row, name); };
+      const auto has_value = [&](const std::string& name) { return columns_.find(row, name).has_value(); };
       if (std::ranges::none_of(variables_, has_value)) {
         throw;
       }
@@ -116,7 +114,7 @@ class InstructFormat : public SampleFormat {
   }
 
   bool uses_field(const JsonView& row, std::string_view field) const {
-    const auto is_read = [&](const std::string& name) { return variables_.contains(name); };
+    const auto is_read = [&](const std::string& name) { return name == "output" || variables_.contains(name); };
     const auto maps_it = [&](const auto& entry) { return is_read(entry.first) && root_field(row, entry.second) == field; };
     return is_read(std::string(field)) || is_read(canonical_field_name(field)) ||
            std::ranges::any_of(columns_.entries(), maps_it);
@@ -125,8 +123,7 @@ class InstructFormat : public SampleFormat {
   TrainOn train_on_;
   ColumnMap columns_;
   ChatTemplate prompt_;
-  std::set<std::string> variables_;
-  std::vector<std::string> inputs_;  // their columns
+  std::set<std::string> variables_;  // of the prompt
 };
 
 }  // namespace

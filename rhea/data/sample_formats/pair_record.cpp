@@ -282,12 +282,9 @@ class PairReader {
 
   // Datasets that also serve supervised fine-tuning keep a response at the end of their messages.
   void drop_repeated_response(PairChat& prompt) {
-    if (!is_assistant(prompt.back())) {
-      return;
-    }
     const std::string last = content_text(prompt.back());
     const auto repeats = [&](const PairChat& chat) { return trimmed(content_text(chat.back())) == trimmed(last); };
-    if (prompt.size() > 1 && std::ranges::any_of(pair_.chats, repeats)) {
+    if (prompt.size() > 1 && is_assistant(prompt.back()) && std::ranges::any_of(pair_.chats, repeats)) {
       prompt.pop_back();
     }
   }
@@ -319,11 +316,8 @@ std::optional<PairPaths> find_scored_completions(const JsonView& record) {
   if (completions.size() != 2 || completions[0]["score"].number() == completions[1]["score"].number()) {
     list.refuse("expected two completions with different scores");
   }
-  PairPaths paths = {"completions[0].completion", "completions[1].completion"};
-  if (completions[0]["score"].number() < completions[1]["score"].number()) {
-    std::swap(paths[0], paths[1]);
-  }
-  return paths;
+  constexpr PairPaths kListed = {"completions[0].completion", "completions[1].completion"};
+  return completions[0]["score"].number() > completions[1]["score"].number() ? kListed : PairPaths{kListed[1], kListed[0]};
 }
 
 std::string plain_cell(const JsonView& record, std::string_view path) {

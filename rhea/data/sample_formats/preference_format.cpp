@@ -3,10 +3,10 @@
 // As plain text, the fields are concatenated as they are. Without a prompt, it is what the two texts begin with.
 #include "rhea/chat/chat_renderer.h"
 #include "rhea/chat/messages.h"
-#include "rhea/chat/normalize/message_fields.h"
 #include "rhea/data/sample_formats/build_format.h"
 #include "rhea/data/sample_formats/pair_record.h"
 #include "rhea/data/sample_formats/prompt_hashes.h"
+#include "rhea/data/sample_formats/record_fields.h"
 #include "rhea/data/sample_formats/record_marks.h"
 #include "rhea/data/sample_formats/sample_format.h"
 #include "rhea/tokenizers/text/unicode.h"
@@ -28,9 +28,8 @@ bool mask_shared_messages(PairRecord& pair) {
   if (in_chosen + 1 == chosen.end() && in_rejected + 1 == rejected.end()) {
     return false;
   }
-  const auto mask = [](jinja::Value& message) { message = with_field(message, "weight", 0); };
-  std::for_each(chosen.begin(), in_chosen, mask);
-  std::for_each(rejected.begin(), in_rejected, mask);
+  mask_messages(std::span(chosen.begin(), in_chosen));
+  mask_messages(std::span(rejected.begin(), in_rejected));
   return true;
 }
 
@@ -85,10 +84,7 @@ std::size_t implicit_prompt_size(std::string_view chosen, std::string_view rejec
 // responses then begin with its last word.
 std::size_t before_last_word(std::string_view text) {
   const std::size_t space = text.rfind(' ');
-  if (space != std::string_view::npos) {
-    return space;
-  }
-  return text.size() - last_character(text).bytes.size();
+  return space != std::string_view::npos ? space : text.size() - last_character(text).bytes.size();
 }
 
 class PreferenceTextFormat : public SampleFormat {

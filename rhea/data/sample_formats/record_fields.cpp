@@ -209,6 +209,16 @@ void append_turn(const JsonView& field, std::string_view role, const std::string
   messages.insert(messages.end(), added.begin(), added.end());
 }
 
+void mask_messages(std::span<jinja::Value> messages) {
+  for (jinja::Value& message : messages) {
+    message = with_field(message, "weight", 0);
+  }
+}
+
+bool has_prompt_field(const JsonView& record) {
+  return std::ranges::any_of(kPromptNames, [&record](std::string_view name) { return match_field(record, name).has_value(); });
+}
+
 bool is_blank_record(const JsonView& record) {
   if (!record.is_object()) {
     return false;

@@ -4,6 +4,7 @@
 #include "rhea/chat/jinja/value.h"
 #include "rhea/core/json_view.h"
 
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -61,6 +62,11 @@ bool has_key_text(const std::string& text, std::string_view key);
 
 // Appends `text` as one message of `role`, unless the field is a list of messages, as in TRL's conversational datasets.
 void append_turn(const JsonView& field, std::string_view role, const std::string& text, std::vector<jinja::Value>& messages);
+
+// Keeps the messages out of the loss.
+void mask_messages(std::span<jinja::Value> messages);
+
+bool has_prompt_field(const JsonView& record);
 
 // Tells whether the record is what `rhea predict` writes for a blank row: nulls, and perhaps its note.
 bool is_blank_record(const JsonView& record);

@@ -133,9 +133,7 @@ void interpret_messages(std::vector<jinja::Value>& messages, const std::string& 
   for (jinja::Value& message : messages) {
     if (is_assistant(message)) {
       require_boolean_flags(message, place);
-    }
-    if (is_assistant(message) && is_excluded_by_flags(message)) {
-      message = with_field(message, "weight", 0);
+      message = is_excluded_by_flags(message) ? with_field(message, "weight", 0) : message;
     }
     message = with_unescaped_calls(message);
   }

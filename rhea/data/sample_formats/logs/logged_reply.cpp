@@ -10,7 +10,6 @@
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/sample_formats/column_map.h"
 #include "rhea/data/sample_formats/logs/logged_request.h"
-#include "rhea/data/sample_formats/record_fields.h"
 #include "rhea/hub/api_reply.h"
 #include "rhea/hub/bodies/members.h"
 

@@ -128,15 +128,10 @@ std::string unread_context_defect(const JsonView& body) {
   return {};
 }
 
-// A logger may have replaced the bytes of a picture.
-bool lists_items(const JsonView& value) {
-  return value.is_array() && !value.items().empty();
-}
-
 // A list of attachments may have any name.
 bool attaches_media(std::string_view name, const JsonView& value) {
   if (names_media(name)) {
-    return holds_media(value) || lists_items(value);
+    return holds_media(value) || (value.is_array() && !value.items().empty());  // a logger may have replaced the bytes
   }
   return value.is_array() && !is_spelling_of(name, {"messages", "contents", "input", "prompt", "system", "tools", "functions"}) &&
          holds_media(value);
@@ -193,8 +188,7 @@ ChatRecord read_request_body(const JsonView& body) {
   if (std::string defect = unread_context_defect(body); !defect.empty()) {
     return {.defect = std::move(defect)};
   }
-  ChatRecord request{.tools = tools_of_request(body),
-                     .variables = body.is_object() ? template_variables_of(body) : TemplateVariables()};
+  ChatRecord request{.tools = tools_of_request(body), .variables = template_variables_of(body)};
   if (const std::string text = text_of_listed_parts(body); !text.empty() && !names_member(body, {"messages"})) {
     request.messages = {make_message("user", text)};
   } else if (!input->is_string() || names_member(body, {"messages"})) {
@@ -239,9 +233,7 @@ void LoggedRequest::search(const JsonView& value, int level) {
       }
     }
   }
-  if (body_) {
-    is_certain_ = is_certain_ || is_named_as_request(value);
-  }
+  is_certain_ = is_certain_ || (body_ && is_named_as_request(value));
 }
 
 ChatRecord LoggedRequest::read() const {

@@ -195,7 +195,7 @@ jinja::Value nested_function(const jinja::Value& tool) {
       members.emplace_back(name == "input_schema" ? "parameters" : name, value);
     }
   }
-  return jinja::Value::dictionary({{"type", "function"}, {"function", jinja::Value::dictionary(std::move(members))}});
+  return tool_of_function(jinja::Value::dictionary(std::move(members)));
 }
 
 }  // namespace
