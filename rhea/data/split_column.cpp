@@ -6,7 +6,6 @@
 #include "rhea/data/readers/passages.h"
 #include "rhea/data/readers/split_records.h"
 #include "rhea/data/resolved_dataset.h"
-#include "rhea/data/sample_formats/column_map.h"
 #include "rhea/data/table/table_records.h"
 #include "rhea/hub/hub.h"
 #include "rhea/hub/split_names.h"
@@ -55,11 +54,8 @@ std::string split_named_by(const std::string& name) {
   return words.size() == 1 ? split_keyword(joined) : "";
 }
 
-SplitColumn read_split_column(DatasetConfig dataset) {
+SplitColumn read_split_column(const DatasetConfig& dataset) {
   constexpr std::size_t kMostSplits = 32;
-  if (dataset.inputs.empty()) {
-    dataset.inputs = mapped_columns(dataset.column_map);  // they find the header
-  }
   const auto rows = table_records(dataset);
   SplitColumn column;
   for (std::size_t i = 0; i < rows->files().size(); ++i) {

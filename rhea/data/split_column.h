@@ -19,7 +19,7 @@ std::string split_named_by(const std::string& name);
 using SplitColumn = std::map<std::string, std::set<std::string>>;
 
 // Of the rows that would be trained on.
-SplitColumn read_split_column(DatasetConfig dataset);
+SplitColumn read_split_column(const DatasetConfig& dataset);
 
 // Returns the value that stands for "train", "validation" or "test"; empty if there is none.
 std::string value_that_means(const std::set<std::string>& values, std::string_view split);

@@ -200,7 +200,8 @@ class CsvReader : public TableRows {
     row.separator = dialect_.separator;
     row.cells.resize(ends_.size());
     for (std::size_t i = 0; i < ends_.size(); ++i) {
-      row.cells[i] = field(i);
+      const std::size_t begin = i == 0 ? 0 : ends_[i - 1];
+      row.cells[i].assign(row_, begin, ends_[i] - begin);
     }
     check_merged_rows(row);
     return true;
@@ -236,22 +237,19 @@ class CsvReader : public TableRows {
     if (!input_.refill()) {
       return false;
     }
-    if (read_line_end()) {
-      return true;
-    }
-    for (;;) {
+    while (!read_line_end()) {
+      if (!ends_.empty()) {
+        if (input_.rest().front() != dialect_.separator) {
+          fail("{}: field {} has text after its closing quote; write a quote inside a field as \"\"", place(), ends_.size());
+        }
+        consume(1);
+      }
       if (ends_.size() == kMostColumns) {
         fail("{}: the row has more than {} fields", place(), kMostColumns);
       }
       read_field();
-      if (read_line_end()) {
-        return true;
-      }
-      if (input_.rest().front() != dialect_.separator) {
-        fail("{}: field {} has text after its closing quote; write a quote inside a field as \"\"", place(), ends_.size());
-      }
-      consume(1);
     }
+    return true;
   }
 
   void skip_spaces() {
@@ -276,7 +274,10 @@ class CsvReader : public TableRows {
       read_plain();
     }
     ends_.push_back(row_.size());
-    check_field();
+    if (row_.find('\0', begin) != std::string::npos) {  // strings in JSON must not have such bytes either
+      fail("{}: field {} has a NUL byte: the file is corrupt, or is UTF-16 and must be converted to UTF-8", place(),
+           ends_.size());
+    }
   }
 
   void read_plain() {
@@ -332,15 +333,6 @@ class CsvReader : public TableRows {
     return false;
   }
 
-  // Strings in JSON must not have such bytes either.
-  void check_field() const {
-    const std::string_view last = field(ends_.size() - 1);
-    if (last.find('\0') != std::string_view::npos) {
-      fail("{}: field {} has a NUL byte: the file is corrupt, or is UTF-16 and must be converted to UTF-8", place(),
-           ends_.size());
-    }
-  }
-
   // Lines end with \n, \r\n or \r inside quotes too.
   void count_lines(std::string_view quoted) {
     char before = 0;
@@ -367,11 +359,6 @@ class CsvReader : public TableRows {
     return true;
   }
 
-  std::string_view field(std::size_t i) const {
-    const std::size_t begin = i == 0 ? 0 : ends_[i - 1];
-    return std::string_view(row_).substr(begin, ends_[i] - begin);
-  }
-
   std::string path_;
   InputBuffer input_;
   CsvDialect dialect_;
@@ -386,11 +373,9 @@ class CsvReader : public TableRows {
 
 }  // namespace
 
-std::unique_ptr<RecordReader> open_csv(std::string path, InputBuffer input, char separator, const TableOptions& options,
+std::unique_ptr<RecordReader> open_csv(const std::string& path, InputBuffer input, char separator, const TableOptions& options,
                                        std::size_t largest_row) {
-  const std::string name = path;
-  auto rows = std::make_unique<CsvReader>(std::move(path), std::move(input), separator, options, largest_row);
-  return open_table(name, std::move(rows), options);
+  return open_table(path, std::make_unique<CsvReader>(path, std::move(input), separator, options, largest_row), options);
 }
 
 }  // namespace rhea

@@ -19,8 +19,6 @@ class FilesReader : public DocumentReader {
       : files_(files.begin(), files.end()), options_(options), rules_(rules), passage_bytes_(passage_bytes) {}
 
   bool next(DocumentPart& part) override {
-    part.columns = "{}";  // readers of text set neither
-    part.weight = 1;
     while (reader_ == nullptr || !reader_->next(part)) {
       close_file();
       if (opened_ == files_.size()) {

@@ -30,9 +30,6 @@ class JsonLinesReader : public RecordReader {
         json.erase(0, 3);
       }
     } while (json.find_first_not_of(kSpaces) == std::string::npos);
-    if (std::exchange(is_first_, false)) {
-      check_first(json);
-    }
     check_common_mistakes(trimmed(json));
     return true;
   }
@@ -60,7 +57,13 @@ class JsonLinesReader : public RecordReader {
   }
 
   // The parser would only report an improper structure.
-  void check_common_mistakes(std::string_view line) const {
+  void check_common_mistakes(std::string_view line) {
+    if (std::exchange(is_first_, false) && line.starts_with('{') && !line.ends_with('}')) {  // a pretty-printed object
+      fail(
+          "{}: not valid JSON: the object does not end on this line. Write one object per line, or an array of objects in a "
+          ".json file",
+          place());
+    }
     if (line.starts_with("```") || line.starts_with('#') || line.starts_with("//")) {
       fail("{}: not valid JSON: remove this {}", place(), line.starts_with('`') ? "Markdown code fence" : "comment");
     }
@@ -69,17 +72,6 @@ class JsonLinesReader : public RecordReader {
     }
     if (line_number_ == 1 && line.find("}\r{") != std::string_view::npos) {
       fail("{}: not valid JSON: lines end with CR alone; save the file with LF or CRLF line ends", place());
-    }
-  }
-
-  // Of a pretty-printed object the first line has only the beginning.
-  void check_first(std::string_view line) const {
-    const char first = line[line.find_first_not_of(kSpaces)];
-    if (first == '{' && line[line.find_last_not_of(kSpaces)] != '}') {
-      fail(
-          "{}: not valid JSON: the object does not end on this line. Write one object per line, or an array of objects in a "
-          ".json file",
-          place());
     }
   }
 

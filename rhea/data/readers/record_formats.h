@@ -15,7 +15,7 @@ namespace rhea {
 
 // CSV and TSV (RFC 4180): each row is an object of strings, named by the header line. `separator` is the one
 // to expect; others are detected. See tables/table_reader.h for headers and errors.
-std::unique_ptr<RecordReader> open_csv(std::string path, InputBuffer input, char separator, const TableOptions& options,
+std::unique_ptr<RecordReader> open_csv(const std::string& path, InputBuffer input, char separator, const TableOptions& options,
                                        std::size_t largest_row = std::size_t{1} << 30);
 
 // Reads one sheet of a workbook like a CSV file. An empty `sheet` means the only one with data, or with known columns.

@@ -61,13 +61,12 @@ class TextFieldReader : public DocumentReader {
  public:
   TextFieldReader(const SourceFile& file, const SourceOptions& options, const ReadOptions& rules, const OpenRecords& open)
       : options_(options),
-        field_(options.text_field),
         takes_rows_(options.format != nullptr),
         is_arrow_(file.kind == SourceKind::kParquet || file.kind == SourceKind::kArrow) {
     try {
-      records_ = open(takes_rows_ || keeps_columns(options) ? "" : field_);
+      records_ = open(takes_rows_ || keeps_columns(options) ? "" : options_.text_field);
     } catch (const MissingColumn& missing) {
-      const auto column = std::ranges::find(missing.columns(), canonical_field_name(field_), canonical_field_name);
+      const auto column = std::ranges::find(missing.columns(), canonical_field_name(options_.text_field), canonical_field_name);
       if (column == missing.columns().end()) {
         fail("{}{}", missing.what(), text_field_advice(missing.columns(), options_.text_field_option));
       }
@@ -139,24 +138,23 @@ class TextFieldReader : public DocumentReader {
 
   std::string_view text_of(const JsonView& row) const {
     if (!row.is_object()) {
-      fail("{}: expected a JSON object with the field \"{}\"", row.file(), field_);
+      fail("{}: expected a JSON object with the field \"{}\"", row.file(), options_.text_field);
     }
-    const auto text = find_field(row, field_);
+    const auto text = find_field(row, options_.text_field);
     if (!text) {
       const std::string layout = layout_advice(row);
       const std::vector<std::string_view> names = row.names();
-      fail("{}: the object has no field \"{}\"; it has {}{}", row.file(), field_, list_fields(row),
+      fail("{}: the object has no field \"{}\"; it has {}{}", row.file(), options_.text_field, list_fields(row),
            layout.empty() ? text_field_advice(std::vector<std::string>(names.begin(), names.end()), options_.text_field_option)
                           : layout);
     }
     if (!text->is_string()) {
-      fail("{}: the field \"{}\" is not a string", row.file(), field_);
+      fail("{}: the field \"{}\" is not a string", row.file(), options_.text_field);
     }
     return text->string();
   }
 
   SourceOptions options_;
-  std::string field_;
   bool takes_rows_, is_arrow_;
   std::unique_ptr<RecordReader> records_;
   std::string json_;

@@ -86,20 +86,19 @@ class TextReader : public DocumentReader {
 
   bool next(DocumentPart& part) override {
     fill();
-    part.continues = document_open_;
     if (begin_ == buffer_.size()) {
       part = {.text = {}, .continues = document_open_, .place = path_, .offset = offset_};
       return std::exchange(document_open_, false);
     }
     const auto start = find_start();
-    std::size_t end = start.value_or(buffer_.size());
-    part.ends_document = (start || ended_) && end - begin_ <= kLargestPart;
-    if (!part.ends_document) {
-      end = part_end();  // fill() leaves more than a part's worth
-    }
-    part.text.assign(buffer_, begin_, end - begin_);
-    part.place = path_;
-    part.offset = offset_;
+    const std::size_t known_end = start.value_or(buffer_.size());
+    const bool is_last = (start || ended_) && known_end - begin_ <= kLargestPart;
+    const std::size_t end = is_last ? known_end : part_end();  // fill() leaves more than a part's worth
+    part = {.text = buffer_.substr(begin_, end - begin_),
+            .continues = document_open_,
+            .ends_document = is_last,
+            .place = path_,
+            .offset = offset_};
     offset_ += end - begin_;
     begin_ = end;
     document_open_ = !part.ends_document;

@@ -107,7 +107,6 @@ void visit_understood_rows(const TableRecords& rows, const DatasetConfig& datase
 
 TableSpec derive_table_spec(const DatasetConfig& dataset, const std::set<std::uint64_t>& held_out) {
   const auto rows = table_records(dataset);
-  const ColumnNames& inputs = dataset.inputs;
   const ColumnNames names = expand_outputs(*rows, dataset);
   const DatasetSpec known = spec_of(dataset);
   const TableSpec& earlier = known.earlier.table;
@@ -117,7 +116,7 @@ TableSpec derive_table_spec(const DatasetConfig& dataset, const std::set<std::ui
     return column != nullptr && column->may_be_empty;  // JSON records may all leave it out
   });
   require_columns_in(*rows, std::nullopt, unknown, "dataset.outputs");
-  TableSurvey survey(inputs, names);
+  TableSurvey survey(dataset.inputs, names);
   visit_understood_rows(*rows, dataset, names, [&](const JsonView& record, const SourceFile& file) {
     survey.add(record, /*has_types=*/!is_sheet(file.kind), held_out);
   });

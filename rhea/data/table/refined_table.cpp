@@ -19,13 +19,10 @@
 namespace rhea {
 namespace {
 
-struct ExchangeCounts {
+// Tells whether at most half of the responses are something other than a row of the table.
+bool visit_exchanges(const DatasetConfig& dataset, const TableSpec& table, const RowVisitor& visit) {
   std::int64_t all = 0;
   std::int64_t other_responses = 0;
-};
-
-ExchangeCounts visit_exchanges(const DatasetConfig& dataset, const TableSpec& table, const RowVisitor& visit) {
-  ExchangeCounts counts;
   const auto add = [&](const ChatRecord& chat) {
     if (chat.messages.size() < 2) {
       return true;
@@ -33,23 +30,23 @@ ExchangeCounts visit_exchanges(const DatasetConfig& dataset, const TableSpec& ta
     const std::string prompt = content_text(chat.messages[chat.messages.size() - 2]);
     const jinja::Value& last = chat.messages.back();
     const std::string response(trimmed(table.writes_lines ? json_in_response(last) : content_text(last)));
-    ++counts.all;
+    ++all;
     if (const auto cells = cells_of_response(table, table.writes_lines ? json_of_lines(table, response) : response)) {
-      visit({.prompt = prompt, .cells = *cells}, fmt::format("record {}", counts.all));
+      visit({.prompt = prompt, .cells = *cells}, fmt::format("record {}", all));
     } else if (!response.empty()) {
-      ++counts.other_responses;
+      ++other_responses;
     }
     return true;
   };
   visit_chats(dataset_files(dataset, dataset.path), dataset.column_map, dataset.format, read_options(dataset), add);
-  return counts;
+  return 2 * other_responses <= all;
 }
 
 // Returns nothing if the responses are not rows of that table.
 std::optional<TableSpec> widened_table(const DatasetConfig& dataset, const TableSpec& earlier) {
   TableSurvey survey(earlier.inputs, earlier.output_names());
   const auto is_text = [&earlier](std::size_t output) { return earlier.outputs[output].type == CellType::kText; };
-  const ExchangeCounts counts = visit_exchanges(dataset, earlier, [&](const TableExample& row, const std::string& /*place*/) {
+  const bool has_rows = visit_exchanges(dataset, earlier, [&](const TableExample& row, const std::string& /*place*/) {
     survey.add_row(row.prompt, row.cells, is_text, {});
   });
   TableSpec table = survey.spec(earlier, /*writes_nulls=*/false);
@@ -59,8 +56,7 @@ std::optional<TableSpec> widened_table(const DatasetConfig& dataset, const Table
   const auto is_closed = [&earlier](const OutputColumn& column) {
     return !column.values.empty() && earlier.rule(column.name).kind != ColumnKind::kAmount;  // new numbers are no other task
   };
-  const bool fits =
-      2 * counts.other_responses <= counts.all && std::ranges::equal(table.outputs, earlier.outputs, {}, is_closed, is_closed);
+  const bool fits = has_rows && std::ranges::equal(table.outputs, earlier.outputs, {}, is_closed, is_closed);
   return fits ? std::optional(table) : std::nullopt;
 }
 

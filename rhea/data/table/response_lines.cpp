@@ -23,9 +23,7 @@ std::optional<std::string> decoded_json_string(std::string_view text) {
   if (!text.starts_with('"') || !text.ends_with('"') || text.find('\0') != std::string_view::npos || !is_valid_json(text)) {
     return std::nullopt;
   }
-  const std::string place = "response";
-  std::string padded(text);
-  return std::string(JsonParser().parse(place, padded).string());
+  return parse_json(text).get<std::string>();
 }
 
 // Chat templates strip all of Unicode's white space from the ends of a message.

@@ -50,8 +50,6 @@ std::shared_ptr<const TableSpec> table_of_lines(const DatasetConfig& dataset);
 
 // Rewrites the JSON responses of chats and pairs for a table model that writes lines. Its users see only JSON, so their data has
 // it.
-struct TableSpec;
-
 struct ChatLines {
   std::shared_ptr<const TableSpec> table = {};  // null: nothing is rewritten
 

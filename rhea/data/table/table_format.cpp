@@ -132,9 +132,9 @@ TableExample TableFormat::read(const JsonView& record) const {
 TableExample TableFormat::read_cells(const JsonView& record) const {
   std::vector<std::string> cells =
       spec_.rules.empty() ? table_cells(record, outputs_) : labelled_cells(record, output_columns(record));
-  std::ranges::transform(spellings_, cells, cells.begin(), &LabelSpellings::label_of);
   for (std::size_t i = 0; i < cells.size(); ++i) {
-    cells[i] = spec_.rule(spec_.outputs[i].name).kind == ColumnKind::kSet ? plain_label(cells[i]) : cells[i];
+    const std::string label = spellings_[i].label_of(cells[i]);
+    cells[i] = spec_.rule(spec_.outputs[i].name).kind == ColumnKind::kSet ? plain_label(label) : label;
   }
   return {.prompt = table_prompt(spec_.inputs, table_cells(record, inputs_)), .cells = std::move(cells)};
 }

@@ -105,8 +105,7 @@ class TableReader : public RecordReader {
       ++above;
     }
     above = find_named_header(leading_, options.names, above);
-    keep_named_columns(leading_[above], options);
-    find_used_columns(leading_[above], options);
+    choose_columns(leading_[above], options);
     for (std::ptrdiff_t i = 0; i <= above; ++i) {
       next_row();
       report(i < above ? RowRole::kTitle : RowRole::kHeader);
@@ -168,30 +167,23 @@ class TableReader : public RecordReader {
     return true;
   }
 
-  // The last two names say how to read a row, and are never trained on.
-  void keep_named_columns(const TableRow& header, const TableOptions& options) {
+  // The split and the note of a prediction say how to read a row, and are never trained on.
+  void choose_columns(const TableRow& header, const TableOptions& options) {
     std::vector<std::string> named = options.names;
     named.insert(named.end(), options.other_names.begin(), options.other_names.end());
-    named.insert(named.end(), {kSplitColumn, "prediction_note"});
+    named.emplace_back(kSplitColumn);
     for (std::size_t i = 0; i < header.cells.size(); ++i) {
-      is_left_out_.push_back(rows_->hides_column(i) && count_named_columns(std::span(&header.cells[i], 1), named) == 0);
-      if (is_left_out_.back() && is_filled(header.cells[i])) {
-        warnings_.push_back(fmt::format("{}: the hidden column {:?} is skipped. To use it, name it as in dataset.inputs",
-                                        header.place, header.cells[i]));
+      const std::string& name = header.cells[i];
+      const bool is_named = count_named_columns(std::span(&name, 1), named) > 0;
+      is_left_out_.push_back(rows_->hides_column(i) && !is_named && canonical_field_name(name) != "prediction_note");
+      if (is_left_out_[i] && is_filled(name)) {
+        warnings_.push_back(
+            fmt::format("{}: the hidden column {:?} is skipped. To use it, name it as in dataset.inputs", header.place, name));
       }
-    }
-  }
-
-  void find_used_columns(const TableRow& header, const TableOptions& options) {
-    std::vector<std::string> used = options.names;
-    used.insert(used.end(), options.other_names.begin(), options.other_names.end());
-    used.emplace_back(kSplitColumn);
-    for (std::size_t i = 0; i < header.cells.size(); ++i) {
-      const std::span name(&header.cells[i], 1);
-      const bool is_usual = options.names.empty() && (has_known_field_name(name) || is_one_of_fields(name.front(), kInputNames) ||
-                                                      is_one_of_fields(name.front(), kSystemNames));
-      if (!is_left_out_[i] && (is_usual || count_named_columns(name, used) > 0)) {
-        used_columns_[i] = header.cells[i];
+      const bool is_usual = has_known_field_name(std::span(&name, 1)) || is_one_of_fields(name, kInputNames) ||
+                            is_one_of_fields(name, kSystemNames);
+      if (!is_left_out_[i] && (is_named || (is_usual && options.names.empty()))) {
+        used_columns_[i] = name;
       }
     }
   }

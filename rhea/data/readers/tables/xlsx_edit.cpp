@@ -1,7 +1,6 @@
 #include "rhea/data/readers/tables/xlsx_edit.h"
 
 #include "rhea/core/files.h"
-#include "rhea/core/process/outcome.h"
 #include "rhea/core/text.h"
 #include "rhea/tokenizers/text/pattern.h"
 
@@ -279,15 +278,12 @@ std::string escape_cell_text(std::string text) {
 
 void copy_xlsx_with_columns(const std::filesystem::path& source, const std::string& sheet, const AddedRows& rows,
                             const std::filesystem::path& copy) {
-  const std::optional<WorksheetPart> part = read_worksheet_part(source.string(), sheet);
-  if (!part) {
-    fail("{} no longer has the sheet {:?}", source.string(), sheet);
-  }
-  SheetEditor editor(part->xml);
+  const WorksheetPart part = read_worksheet_part(source.string(), sheet);
+  SheetEditor editor(part.xml);
   const std::size_t first = editor.add(rows);
-  std::map<std::string, std::string> parts = {{part->name, editor.xml()}};
-  for (const std::string& name : part->tables) {
-    SheetEditor table(read_archive_part(source.string(), name));
+  std::map<std::string, std::string> parts = {{part.name, editor.xml()}};
+  for (const auto& [name, xml] : part.tables) {
+    SheetEditor table(xml);
     table.add_to_table(rows, first);
     parts[name] = table.xml();
   }

@@ -14,12 +14,11 @@ inline constexpr std::size_t kXlsxCellCharacters = 32'767;
 struct WorksheetPart {
   std::string name;  // in the archive
   std::string xml;
-  std::vector<std::string> tables;  // the names of their parts
+  std::vector<std::pair<std::string, std::string>> tables = {};  // the name and XML of each
 };
 
-// Returns nothing if there is no such sheet.
-std::optional<WorksheetPart> read_worksheet_part(const std::string& path, const std::string& sheet);
-std::string read_archive_part(const std::string& path, const std::string& name);
+// Throws Error if there is no such sheet.
+WorksheetPart read_worksheet_part(const std::string& path, const std::string& sheet);
 
 std::string escape_cell_text(std::string text);
 

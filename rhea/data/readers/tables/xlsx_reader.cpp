@@ -28,6 +28,13 @@ namespace {
 // Currencies, units and rounding are not applied.
 enum class NumberStyle { kPlain, kPercent, kDate, kTime, kDateOrTime };
 
+struct NumberFormat {
+  NumberStyle style = NumberStyle::kPlain;
+  std::size_t digits = 0;  // of a format that pads with zeros, such as 00000 for postal codes
+  int id = 0;
+  std::string code = {};
+};
+
 constexpr std::int64_t kSecondsPerDay = 86'400;
 
 // Removes literals ("kg", \-) and bracketed colors and locales.
@@ -92,8 +99,12 @@ NumberStyle classify_number_format(int id, std::string_view code) {
 }
 
 // Writes numbers with the 15 digits that spreadsheets show, and dates and times in ISO 8601.
-std::string format_cell_number(double value, NumberStyle style, bool uses_1904_dates) {
+std::string format_cell_number(double value, const NumberFormat& format, bool uses_1904_dates) {
   constexpr double kYear10000 = 2'958'466;
+  if (format.digits > 0 && value >= 0 && value == std::floor(value)) {
+    return fmt::format("{:0{}.0f}", value, format.digits);
+  }
+  NumberStyle style = format.style;
   if (style == NumberStyle::kDateOrTime) {
     style = value < 1 ? NumberStyle::kTime : NumberStyle::kDate;
   }
@@ -224,13 +235,6 @@ std::vector<std::string> read_shared_strings(const pugi::xml_document& part) {
   }
   return strings;
 }
-
-struct NumberFormat {
-  NumberStyle style = NumberStyle::kPlain;
-  std::size_t digits = 0;  // of a format that pads with zeros, such as 00000 for postal codes
-  int id = 0;
-  std::string code = {};
-};
 
 std::vector<NumberFormat> read_number_styles(const pugi::xml_document& part) {
   std::map<int, std::string> codes;
@@ -430,13 +434,14 @@ class WorksheetRows : public TableRows {
     if (!value || !std::isfinite(*value) || (type != "n" && type != "b")) {
       return;
     }
-    const NumberFormat format = number_format(cell.attribute("s").as_uint());
+    const NumberFormat format = number_format(cell);
     const double shift = format.style == NumberStyle::kDate && book_->uses_1904_dates ? kDaysBefore1904 : 0;
     row.numbers[column] = {
         .value = *value + shift, .is_boolean = type == "b", .format_id = format.id, .format_code = format.code};
   }
 
-  [[nodiscard]] NumberFormat number_format(std::size_t style_index) const {
+  [[nodiscard]] NumberFormat number_format(pugi::xml_node cell) const {
+    const std::size_t style_index = cell.attribute("s").as_uint();
     return style_index < book_->styles.size() ? book_->styles[style_index] : NumberFormat();
   }
 
@@ -467,11 +472,8 @@ class WorksheetRows : public TableRows {
       return;
     }
     row.uncomputed.clear();
-    if (row.cells.empty()) {
-      return;
-    }
     const bool is_header = node.previous_sibling("row").empty() && count_named_columns(row.cells, header_names_) > 0;
-    if (!is_header) {
+    if (!is_header && !row.cells.empty()) {
       warn("hidden and filtered rows are skipped. To use them, show them and save the file");
       row.cells.clear();
       row.numbers.clear();
@@ -503,7 +505,7 @@ class WorksheetRows : public TableRows {
       return value == "0" ? "FALSE" : "TRUE";
     }
     const auto number = type == "n" ? parse_number<double>(value) : std::nullopt;
-    return number ? number_text(*number, cell.attribute("s").as_uint()) : unescape_cell_text(value);
+    return number ? format_cell_number(*number, number_format(cell), book_->uses_1904_dates) : unescape_cell_text(value);
   }
 
   const std::string& shared_string(std::string_view written) const {
@@ -512,14 +514,6 @@ class WorksheetRows : public TableRows {
       book_->archive.reject(fmt::format("shared string {:?} does not exist", written));
     }
     return book_->strings[*index];
-  }
-
-  std::string number_text(double number, std::size_t style_index) const {
-    const auto [style, digits, id, code] = number_format(style_index);
-    if (digits > 0 && number >= 0 && number == std::floor(number)) {
-      return fmt::format("{:0{}.0f}", number, digits);
-    }
-    return format_cell_number(number, style, book_->uses_1904_dates);
   }
 
   std::shared_ptr<const Workbook> book_;
@@ -599,14 +593,13 @@ std::unique_ptr<WorksheetRows> open_default_sheet(const std::shared_ptr<const Wo
   if (filled.empty()) {
     fail("{}: all visible sheets are empty", book->path);
   }
-  if (filled.size() == 1) {
-    return open_named_sheet(book, filled.front());
-  }
   if (likeliest.size() != 1) {
     fail_usage("{}: the workbook has the sheets {}. Choose one with dataset.subset=NAME", book->path, filled);
   }
   auto rows = open_named_sheet(book, likeliest.front());
-  rows->warn(fmt::format("only this sheet of {} is read; dataset.subset chooses another", filled));
+  if (filled.size() > 1) {
+    rows->warn(fmt::format("only this sheet of {} is read; dataset.subset chooses another", filled));
+  }
   return rows;
 }
 
@@ -619,17 +612,17 @@ std::unique_ptr<RecordReader> open_xlsx(const std::string& path, const std::stri
   return open_table(path, std::move(rows), options);
 }
 
-std::string read_archive_part(const std::string& path, const std::string& name) {
-  return XlsxArchive(path).unpack(name);
-}
-
-std::optional<WorksheetPart> read_worksheet_part(const std::string& path, const std::string& sheet) {
+WorksheetPart read_worksheet_part(const std::string& path, const std::string& sheet) {
   const Workbook book(path);
   const auto found = std::ranges::find(book.sheets, sheet, &Worksheet::name);
   if (found == book.sheets.end()) {
-    return std::nullopt;
+    fail("{} no longer has the sheet {:?}", path, sheet);
   }
-  return WorksheetPart{.name = found->part, .xml = book.archive.unpack(found->part), .tables = book.table_parts(*found)};
+  WorksheetPart part{.name = found->part, .xml = book.archive.unpack(found->part)};
+  for (const std::string& table : book.table_parts(*found)) {
+    part.tables.emplace_back(table, book.archive.unpack(table));
+  }
+  return part;
 }
 
 }  // namespace rhea
