@@ -18,6 +18,8 @@ struct Baseline {
   BaselineKind kind = BaselineKind::kMajority;
   std::vector<std::vector<Outcome>> draws = {};  // its score is their mean
   bool is_usual_response = false;                // the model gives it for at least half of the examples
+
+  [[nodiscard]] bool is_shuffled() const { return kind == BaselineKind::kShuffled || kind == BaselineKind::kShuffledWithPrompt; }
 };
 
 // Returns the response to the example at this place.

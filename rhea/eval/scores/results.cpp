@@ -56,14 +56,11 @@ void grade_by_number(std::span<Outcome> outcomes, std::span<const Metric> metric
 
 // Metrics are compared by their place, and table models may describe their columns differently.
 void keep_common_metrics(std::vector<ModelResults>& models) {
-  const auto find = [](ModelResults& model, const Metric& metric) {
-    return std::ranges::find(model.metrics, metric.name, &Metric::name);
-  };
-  ModelResults first{.name = {}, .outcomes = {}, .metrics = models.front().metrics};
-  std::erase_if(first.metrics, [&](const Metric& metric) { return find(models.back(), metric) == models.back().metrics.end(); });
+  std::vector<Metric> common = models.front().metrics;
+  std::erase_if(common, [&](const Metric& metric) { return find_metric(models.back().metrics, metric.name) == nullptr; });
   for (ModelResults& model : models) {
-    std::erase_if(model.metrics, [&](const Metric& metric) { return find(first, metric) == first.metrics.end(); });
-    std::ranges::sort(model.metrics, {}, [&](const Metric& metric) { return find(first, metric); });
+    std::erase_if(model.metrics, [&](const Metric& metric) { return find_metric(common, metric.name) == nullptr; });
+    std::ranges::sort(model.metrics, {}, [&](const Metric& metric) { return find_metric(common, metric.name); });
   }
 }
 
@@ -95,7 +92,7 @@ ResultJson checks_json(const ResponseChecks& checks, TaskKind kind) {
     json["responses"][metric->name] = metric->value;
   }
   for (const Baseline& baseline : checks.baselines) {
-    if (baseline.kind != BaselineKind::kShuffled && baseline.kind != BaselineKind::kShuffledWithPrompt) {
+    if (!baseline.is_shuffled()) {
       continue;
     }
     for (const Metric& metric : metrics_of(baseline, kind, /*inputs=*/{})) {
@@ -187,6 +184,79 @@ void add_confidence_json(const Confidence& confidence, ResultJson& output) {
   }
 }
 
+ResultJson details_json(const Scoreboard& board) {
+  ResultJson json = {{"summary", summary_json(board)}};
+  if (board.details.compares_with_base || board.details.are_rivals || board.details.beside_start != nullptr) {
+    json["verdict"] = verdict_text(board);
+    json["advice"] = board.details.advice;
+  }
+  if (const std::optional<Metric> nearest =
+          board.metric_of(board.details.nearest.outcomes, board.models.front().metrics.at(0).name)) {
+    json["nearest_baseline"] = {{"training_examples", board.details.nearest.training_examples},
+                                {"metrics", metrics_json({&*nearest, 1})}};
+  }
+  if (!board.inputs.empty()) {
+    json["distinct_inputs"] = std::ranges::max(board.inputs) + 1;
+  }
+  if (board.details.are_rivals) {
+    const std::vector<std::size_t> order = board.ranking();
+    json["best"] = change_json({{"model", order.at(0)}, {"second", order.at(1)}}, board.deciding_change(order[1], order[0]));
+  }
+  if (board.details.general.were_asked()) {
+    json["general_questions"] = general_answers_json(board.details.general);
+  }
+  if (board.table != nullptr) {
+    json["declared_kinds"] = forgiving_kinds(board.table->table);
+  }
+  if (board.details.judgement != nullptr) {
+    json["judge"] = board.details.judgement->json();
+  }
+  if (!board.details.caveats.empty()) {
+    json["caveats"] = board.details.caveats;
+  }
+  json["scorers"] = board.details.scorers;
+  json["is_prose"] = board.is_prose();
+  return json;
+}
+
+std::string example_line(const Scoreboard& board, std::size_t example) {
+  const Outcome& first = board.models.front().outcomes[example];
+  ResultJson json = {{"index", first.index}, {"prompt", first.question}};
+  for (const Picture& picture : pictures_in(first.question)) {
+    if (const std::string path = with_picture_paths(picture.tag()); path != picture.tag()) {
+      json["pictures"][picture.tag()] = path;
+    }
+  }
+  if (board.kind != TaskKind::kText) {
+    json["reference"] = first.reference;
+  }
+  if (board.kind == TaskKind::kMultipleChoice || board.kind == TaskKind::kPreference) {
+    json["choices"] = first.choices;
+  }
+  for (const ModelResults& model : board.models) {
+    json["outputs"].push_back(output_json(model.outcomes[example], board.kind));
+  }
+  for (const auto& [model, reported] : board.details.confidence) {
+    add_confidence_json(reported.confidences.at(example), json["outputs"][model]);
+  }
+  for (std::size_t model = 0; board.details.judgement != nullptr && model < board.models.size(); ++model) {
+    if (const std::vector<std::string> reasons = board.details.judgement->reasons(model, example); !reasons.empty()) {
+      json["outputs"][model]["judge_reasons"] = reasons;
+    }
+  }
+  if (!board.inputs.empty()) {
+    json["input"] = board.inputs[example];
+  }
+  if (example < board.details.records.size() && is_valid_json(board.details.records[example].used)) {
+    const SourceRecord& record = board.details.records[example];
+    json["columns"] = parse_ordered_json(record.used);
+    if (record.row > 0) {
+      json["row"] = record.row;
+    }
+  }
+  return json_text(json);
+}
+
 }  // namespace
 
 nlohmann::ordered_json metrics_json(std::span<const Metric> metrics) {
@@ -271,83 +341,11 @@ std::string Results::verdict() const {
   return verdict_text(scoreboard());
 }
 
-nlohmann::ordered_json Results::details_json() const {
-  const Scoreboard board = scoreboard();
-  ResultJson json = {{"summary", summary_json(board)}};
-  if (details().compares_with_base || details().are_rivals || details().beside_start != nullptr) {
-    json["verdict"] = verdict();
-    json["advice"] = details().advice;
-  }
-  if (const std::optional<Metric> nearest = board.metric_of(details().nearest.outcomes, models_.at(0).metrics.at(0).name)) {
-    json["nearest_baseline"] = {{"training_examples", details().nearest.training_examples},
-                                {"metrics", metrics_json({&*nearest, 1})}};
-  }
-  if (!inputs_.empty()) {
-    json["distinct_inputs"] = std::ranges::max(inputs_) + 1;
-  }
-  if (details().are_rivals) {
-    const std::vector<std::size_t> order = board.ranking();
-    json["best"] = change_json({{"model", order.at(0)}, {"second", order.at(1)}}, board.deciding_change(order[1], order[0]));
-  }
-  if (details().general.were_asked()) {
-    json["general_questions"] = general_answers_json(details().general);
-  }
-  if (table_ != nullptr) {
-    json["declared_kinds"] = forgiving_kinds(table_->table);
-  }
-  if (details().judgement != nullptr) {
-    json["judge"] = details().judgement->json();
-  }
-  if (!details().caveats.empty()) {
-    json["caveats"] = details().caveats;
-  }
-  json["scorers"] = details().scorers;
-  json["is_prose"] = board.is_prose();
-  return json;
-}
-
-std::string Results::example_line(std::size_t example) const {
-  const Outcome& first = models_.front().outcomes[example];
-  ResultJson json = {{"index", first.index}, {"prompt", first.question}};
-  for (const Picture& picture : pictures_in(first.question)) {
-    if (const std::string path = with_picture_paths(picture.tag()); path != picture.tag()) {
-      json["pictures"][picture.tag()] = path;
-    }
-  }
-  if (kind_ != TaskKind::kText) {
-    json["reference"] = first.reference;
-  }
-  if (kind_ == TaskKind::kMultipleChoice || kind_ == TaskKind::kPreference) {
-    json["choices"] = first.choices;
-  }
-  for (const ModelResults& model : models_) {
-    json["outputs"].push_back(output_json(model.outcomes[example], kind_));
-  }
-  for (const auto& [model, reported] : details().confidence) {
-    add_confidence_json(reported.confidences.at(example), json["outputs"][model]);
-  }
-  for (std::size_t model = 0; details().judgement != nullptr && model < models_.size(); ++model) {
-    if (const std::vector<std::string> reasons = details().judgement->reasons(model, example); !reasons.empty()) {
-      json["outputs"][model]["judge_reasons"] = reasons;
-    }
-  }
-  if (!inputs_.empty()) {
-    json["input"] = inputs_[example];
-  }
-  if (example < details().records.size() && is_valid_json(details().records[example].used)) {
-    const SourceRecord& record = details().records[example];
-    json["columns"] = parse_ordered_json(record.used);
-    if (record.row > 0) {
-      json["row"] = record.row;
-    }
-  }
-  return json_text(json);
-}
-
 void Results::write(const std::filesystem::path& folder, std::optional<std::int64_t> step) const {
+  const Scoreboard board = scoreboard();
   const ModelResults& baseline = models_.at(0);
   if (table_ != nullptr && details().records.size() == baseline.outcomes.size()) {
-    const std::size_t model = scoreboard().judged_model();
+    const std::size_t model = board.judged_model();
     const auto confidences =
         details().confidence.contains(model) ? details().confidence.at(model).confidences : std::vector<Confidence>();
     write_mistakes(folder, table_->table, models_[model].outcomes, confidences, details().records);
@@ -372,8 +370,7 @@ void Results::write(const std::filesystem::path& folder, std::optional<std::int6
     }
     for (std::size_t metric = 0; model > 0 && metric < baseline.metrics.size(); ++metric) {
       if (is_comparable(baseline.metrics[metric].name, baseline, models_[model])) {
-        const MetricChange change = scoreboard().change(0, model, metric);
-        json["comparisons"].push_back(change_json({{"baseline", 0}, {"model", model}}, change));
+        json["comparisons"].push_back(change_json({{"baseline", 0}, {"model", model}}, board.change(0, model, metric)));
       }
     }
   }
@@ -383,10 +380,10 @@ void Results::write(const std::filesystem::path& folder, std::optional<std::int6
   for (const auto& [model, precision] : details().precisions) {
     json["models"][model]["dtype"] = precision;
   }
-  json.update(details_json());
+  json.update(details_json(board));
   const auto write_examples = [&](FileWriter& file) {
     for (std::size_t example = 0; example < baseline.outcomes.size(); ++example) {
-      file.write(example_line(example));
+      file.write(example_line(board, example));
     }
   };
   const auto write_both = [&] {

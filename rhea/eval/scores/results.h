@@ -48,12 +48,6 @@ class Results {
   void write(const std::filesystem::path& folder, std::optional<std::int64_t> step = {}) const;
 
  private:
-  [[nodiscard]] std::string style_lines() const;
-  [[nodiscard]] std::string comparison_lines(std::size_t model) const;
-  [[nodiscard]] std::string example_line(std::size_t example) const;
-  [[nodiscard]] nlohmann::ordered_json details_json() const;
-  [[nodiscard]] std::string error_lines() const;
-
   std::shared_ptr<const ResultDetails> details_;
   TaskKind kind_ = TaskKind::kText;
   std::string dataset_;

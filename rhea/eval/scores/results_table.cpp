@@ -15,7 +15,7 @@
 #include "rhea/eval/verdict/scoreboard.h"
 #include "rhea/tokenizers/text/unicode.h"
 
-#include <fmt/ranges.h>
+#include <fmt/format.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -202,58 +202,58 @@ std::string coverage_lines(const ModelResults& model, const ReportedConfidence& 
                      warning.empty() ? "" : warning + "\n");
 }
 
-}  // namespace
-
-std::string Results::comparison_lines(std::size_t model) const {
+std::string comparison_lines(const Scoreboard& board, std::size_t model) {
   TextRows rows;
-  for (std::size_t i = 0; i < models_.front().metrics.size(); ++i) {
-    const Metric& metric = models_.front().metrics[i];
+  for (std::size_t i = 0; i < board.models.front().metrics.size(); ++i) {
+    const Metric& metric = board.models.front().metrics[i];
     if (metric.name.ends_with(".constant_error") || metric.name.ends_with(kLiteralMatch)) {
       continue;
     }
-    if (!is_comparable(metric.name, models_.front(), models_[model])) {
+    if (!is_comparable(metric.name, board.models.front(), board.models[model])) {
       rows.push_back({metric.name, "", "not comparable: the tokens differ"});
       continue;
     }
-    const MetricChange change = scoreboard().change(0, model, i);
+    const MetricChange change = board.change(0, model, i);
     const std::string_view trend = metric.deviations.size() == 1 ? "one example: no test" : name_of(change.trend);
     rows.push_back({metric.name, difference_text(metric, change.difference), std::string(trend)});
   }
-  return fmt::format("\n{} minus {}, paired:\n{}", models_[model].name, models_.front().name, aligned(rows));
+  return fmt::format("\n{} minus {}, paired:\n{}", board.models[model].name, board.models.front().name, aligned(rows));
 }
 
-std::string Results::style_lines() const {
-  if (std::ranges::count(checks_, nullptr) > 0) {
+std::string style_lines(const Scoreboard& board) {
+  if (std::ranges::count(board.checks, nullptr) > 0) {
     return {};
   }
   TextRows rows = {{"responses of", "words", "repetition", "cut off"}};
-  for (std::size_t model = 0; model < models_.size(); ++model) {
-    rows.push_back(style_row(models_[model].name, checks_[model]->style));
+  for (std::size_t model = 0; model < board.models.size(); ++model) {
+    rows.push_back(style_row(board.models[model].name, board.checks[model]->style));
   }
-  if (const ResponseStyle& references = checks_.front()->style_of_references; references.words.value > 0) {
+  if (const ResponseStyle& references = board.checks.front()->style_of_references; references.words.value > 0) {
     rows.push_back(style_row("the data", references));
   }
   return "\n" + aligned(rows);
 }
 
-std::string Results::error_lines() const {
+std::string error_lines(const Scoreboard& board) {
   std::string text;
-  for (const ModelResults& model : std::span(models_).last(details().are_rivals ? models_.size() : 1)) {
-    const bool has_labels = kind_ == TaskKind::kLabels;
+  for (const ModelResults& model : board.models.last(board.details.are_rivals ? board.models.size() : 1)) {
     const std::string fields = field_lines(model);
-    text += has_labels && fields.empty() ? confusion_lines(model) : fields;
+    text += board.kind == TaskKind::kLabels && fields.empty() ? confusion_lines(model) : fields;
   }
-  const std::size_t chosen = scoreboard().judged_model();
-  if (details().confidence.contains(chosen)) {
-    text += coverage_lines(models_[chosen], details().confidence.at(chosen), inputs_);
+  const std::size_t chosen = board.judged_model();
+  if (board.details.confidence.contains(chosen)) {
+    text += coverage_lines(board.models[chosen], board.details.confidence.at(chosen), board.inputs);
   }
   return text;
 }
 
+}  // namespace
+
 std::string Results::table() const {
+  const Scoreboard board = scoreboard();
   std::string comparisons;
   for (std::size_t i = 1; i < models_.size(); ++i) {
-    comparisons += comparison_lines(i);
+    comparisons += comparison_lines(board, i);
   }
   if (table_ != nullptr) {
     comparisons += literal_match_lines(table_->table, models_);
@@ -276,8 +276,8 @@ std::string Results::table() const {
   const std::int64_t examples = std::ssize(models_.front().outcomes);
   return terminal_text(fmt::format("\n{}: {} example{}, scored as {} ([95 % interval], ± one standard error)\n{}{}{}{}{}",
                                    dataset_, with_thousands(examples), examples == 1 ? "" : "s", name_of(kind_),
-                                   score_lines(models_) + baseline_lines(scoreboard()) + style_lines(), comparisons,
-                                   error_lines(), caveats.empty() ? "" : "\n", caveats + best));
+                                   score_lines(models_) + baseline_lines(board) + style_lines(board), comparisons,
+                                   error_lines(board), caveats.empty() ? "" : "\n", caveats + best));
 }
 
 }  // namespace rhea

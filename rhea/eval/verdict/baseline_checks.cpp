@@ -14,10 +14,6 @@
 namespace rhea {
 namespace {
 
-bool is_shuffled(BaselineKind kind) {
-  return kind == BaselineKind::kShuffled || kind == BaselineKind::kShuffledWithPrompt;
-}
-
 class BaselineChecker {
  public:
   BaselineChecker(const Scoreboard& board, std::size_t model)
@@ -37,9 +33,6 @@ class BaselineChecker {
     } else if (written != nullptr) {
       add_all_of_responses(*written, /*claims_gain=*/has_gain && written == &main);
     }
-    for (BaselineCheck& check : checks_) {
-      check.has_commonest_answer = check.kind != BaselineKind::kMajority || majority_baseline(model_->outcomes).count > 1;
-    }
     return std::move(checks_);
   }
 
@@ -51,7 +44,9 @@ class BaselineChecker {
   void add(BaselineKind kind, const Metric& metric, const Metric& own) {
     const bool is_passed =
         kind == BaselineKind::kNearest ? trend(metric, own) != Trend::kWorse : trend(metric, own) == Trend::kBetter;
-    checks_.push_back({.kind = kind, .metric = metric, .own = &own, .is_passed = is_passed});
+    const bool has_commonest = kind != BaselineKind::kMajority || majority_baseline(model_->outcomes).count > 1;
+    checks_.push_back(
+        {.kind = kind, .metric = metric, .own = &own, .is_passed = is_passed, .has_commonest_answer = has_commonest});
   }
 
   // Tells whether the outcomes have the metric.
@@ -96,7 +91,7 @@ class BaselineChecker {
     std::map<std::string, bool> is_lower;
     for (const Baseline& baseline : baselines()) {
       for (const Metric& metric :
-           is_shuffled(baseline.kind) ? metrics_of(baseline, board_->kind, board_->inputs) : std::vector<Metric>()) {
+           baseline.is_shuffled() ? metrics_of(baseline, board_->kind, board_->inputs) : std::vector<Metric>()) {
         const Metric* own = find_metric(model_->metrics, metric.name);
         bool& always = is_lower
                            .try_emplace(metric.name, own != nullptr && traits_of(own->name, board_->kind).grades_responses &&
@@ -116,7 +111,7 @@ class BaselineChecker {
       if (claims_gain || (has_labels && baseline.kind == BaselineKind::kMajority)) {
         return false;
       }
-      return is_shuffled(baseline.kind) ? depends_on_prompts() : !baseline.is_usual_response;
+      return baseline.is_shuffled() ? depends_on_prompts() : !baseline.is_usual_response;
     });
     add(BaselineKind::kNearest, board_->details.nearest.outcomes, own);
     for (const Metric& amount : model_->metrics) {  // a main score that is no match of whole rows says nothing about them
