@@ -7,19 +7,6 @@
 #include <fmt/ranges.h>
 
 namespace rhea {
-namespace {
-
-// Gives all responses of a chat the cluster of its last one, and numbers the clusters again.
-std::vector<std::int64_t> cluster_by_chat(std::vector<std::int64_t> inputs, const std::vector<bool>& is_continued) {
-  for (std::int64_t i = std::ssize(inputs) - 2; i >= 0; --i) {
-    if (is_continued[i]) {
-      inputs[i] = inputs[i + 1];
-    }
-  }
-  return renumbered(std::move(inputs));
-}
-
-}  // namespace
 
 std::vector<std::int64_t> renumbered(std::vector<std::int64_t> inputs) {
   std::map<std::int64_t, std::int64_t> numbers;
@@ -30,15 +17,14 @@ std::vector<std::int64_t> renumbered(std::vector<std::int64_t> inputs) {
 }
 
 std::vector<std::int64_t> number_inputs(const Task& task) {
-  std::map<std::uint64_t, std::int64_t> numbers;
   std::vector<std::int64_t> inputs;
   const bool goes_by_prompt = task.table != nullptr || task.kind == TaskKind::kPreference;
   for (std::int64_t i = 0; i < task.size; ++i) {
     const Example example = task.example(i, kUnlimitedContext);
     const std::string input = fmt::format("{} {}", example.prompt, goes_by_prompt ? "" : example.reference);
-    inputs.push_back(numbers.try_emplace(xxh64(input), std::ssize(numbers)).first->second);
+    inputs.push_back(static_cast<std::int64_t>(xxh64(input)));
   }
-  return inputs;
+  return renumbered(std::move(inputs));
 }
 
 std::vector<std::int64_t> repeated_inputs(const Task& task) {
@@ -46,7 +32,14 @@ std::vector<std::int64_t> repeated_inputs(const Task& task) {
   if (!has_inputs || !task.example || task.size == 0) {
     return {};
   }
-  const std::vector<std::int64_t> inputs = cluster_by_chat(number_inputs(task), find_continued_examples(task));
+  std::vector<std::int64_t> inputs = number_inputs(task);
+  const std::vector<bool> is_continued = find_continued_examples(task);
+  for (std::int64_t i = task.size - 2; i >= 0; --i) {  // all responses of a chat get the number of its last one
+    if (is_continued[i]) {
+      inputs[i] = inputs[i + 1];
+    }
+  }
+  inputs = renumbered(std::move(inputs));
   return effective_examples(inputs) < 0.9 * static_cast<double>(task.size) ? inputs : std::vector<std::int64_t>();
 }
 

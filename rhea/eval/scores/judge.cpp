@@ -2,7 +2,6 @@
 
 #include "rhea/chat/response_format.h"
 #include "rhea/core/printable.h"
-#include "rhea/core/text.h"
 #include "rhea/eval/matching/reference.h"
 #include "rhea/eval/table_lines.h"
 #include "rhea/eval/tasks/record_tools.h"

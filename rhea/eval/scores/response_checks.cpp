@@ -33,12 +33,11 @@ double repeated_share(std::string_view text) {
 
 ResponseStyle style_of(std::span<const Outcome> outcomes, const TextOfOutcome& text, const PerOutcome& is_cut_off,
                        std::span<const std::int64_t> inputs) {
-  const PerOutcome one = [](const Outcome& /*outcome*/) { return 1.0; };
   const PerOutcome words = [&text](const Outcome& outcome) { return static_cast<double>(words_of(text(outcome)).size()); };
   const PerOutcome repetition = [&text](const Outcome& outcome) { return repeated_share(text(outcome)); };
-  ResponseStyle style{.words = ratio_metric("words", outcomes, words, one),
-                      .repetition = ratio_metric("repetition", outcomes, repetition, one),
-                      .cut_off = ratio_metric("cut_off", outcomes, is_cut_off, one)};
+  ResponseStyle style{.words = ratio_metric("words", outcomes, words),
+                      .repetition = ratio_metric("repetition", outcomes, repetition),
+                      .cut_off = ratio_metric("cut_off", outcomes, is_cut_off)};
   style.cut_off.is_binary = true;
   for (Metric* fault : {&style.repetition, &style.cut_off}) {
     fault->is_fraction = true;

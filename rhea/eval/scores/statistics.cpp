@@ -9,7 +9,6 @@
 #include "rhea/eval/scores/run_task.h"
 #include "rhea/eval/scores/structured_scores.h"
 #include "rhea/eval/table_decoding.h"
-#include "rhea/metrics/clusters.h"
 #include "rhea/metrics/significance.h"
 
 #include <algorithm>
@@ -23,7 +22,7 @@ namespace {
 
 Metric example_mean(const std::string& name, std::span<const Outcome> outcomes) {
   const PerOutcome score = [&name](const Outcome& outcome) { return outcome.scores.at(name); };
-  Metric metric = ratio_metric(name, outcomes, score, [](const Outcome&) { return 1.0; });
+  Metric metric = ratio_metric(name, outcomes, score);
   metric.is_binary = std::ranges::all_of(outcomes, is_binary_score, score);
   return metric;
 }
@@ -42,12 +41,6 @@ Metric exponential(Metric metric) {
   return metric;
 }
 
-double standard_error_of(std::span<const double> deviations) {
-  const auto count = static_cast<double>(deviations.size());
-  const double squares = std::inner_product(deviations.begin(), deviations.end(), deviations.begin(), 0.0);
-  return count > 1 ? std::sqrt(squares / (count - 1) / count) : NAN;
-}
-
 SampleMean sample_mean(const Metric& metric) {
   return {.value = metric.value, .standard_error = metric.standard_error(), .examples = std::ssize(metric.deviations)};
 }
@@ -56,10 +49,9 @@ bool all_have_score(std::span<const Outcome> outcomes, const std::string& name) 
   return std::ranges::all_of(outcomes, [&name](const Outcome& outcome) { return outcome.scores.contains(name); });
 }
 
-Metric field_ratio(std::string name, std::span<const Outcome> outcomes, std::int64_t FieldCounts::* total) {
+Metric field_ratio(const std::string& name, std::span<const Outcome> outcomes) {
   const PerOutcome correct = [](const Outcome& outcome) { return static_cast<double>(count_fields(outcome).correct); };
-  const PerOutcome all = [total](const Outcome& outcome) { return static_cast<double>(count_fields(outcome).*total); };
-  Metric metric = ratio_or_zero(std::move(name), outcomes, correct, all);
+  Metric metric = ratio_or_zero(name, outcomes, correct, traits_of(name).weight);
   metric.is_fraction = true;
   return metric;
 }
@@ -91,8 +83,8 @@ std::vector<Metric> structure_metrics(std::span<const Outcome> outcomes) {
   add_fractions({"json_match", "valid_json", "tool_call_match", "right_tool", "valid_tool_call"}, outcomes, metrics);
   if (!metrics.empty()) {
     const std::string unit = metrics.front().name == "json_match" ? "field" : "argument";
-    metrics.push_back(field_ratio(unit + "_precision", outcomes, &FieldCounts::predicted));
-    metrics.push_back(field_ratio(unit + "_recall", outcomes, &FieldCounts::expected));
+    metrics.push_back(field_ratio(unit + "_precision", outcomes));
+    metrics.push_back(field_ratio(unit + "_recall", outcomes));
   }
   if (all_have_score(outcomes, "tool_call_match")) {
     add_reply_overlap(outcomes, metrics);
@@ -107,7 +99,9 @@ bool Metric::higher_is_better() const {
 }
 
 double Metric::standard_error() const {
-  return standard_error_of(deviations);
+  const auto examples = static_cast<double>(deviations.size());
+  const double squares = std::inner_product(deviations.begin(), deviations.end(), deviations.begin(), 0.0);
+  return examples > 1 ? std::sqrt(squares / (examples - 1) / examples) : NAN;
 }
 
 std::optional<std::int64_t> Metric::count() const {
@@ -132,7 +126,7 @@ void add_reward_accuracy(std::span<Outcome> outcomes, std::span<const Outcome> r
 }
 
 std::vector<Metric> compute_metrics(TaskKind kind, std::span<const Outcome> outcomes) {
-  const PerOutcome nats = [](const Outcome& outcome) { return -outcome.logprob; }, one = [](const Outcome&) { return 1.0; };
+  const PerOutcome nats = [](const Outcome& outcome) { return -outcome.logprob; };
   const auto nats_per = [&](const char* name, std::int64_t Outcome::* unit, double scale = 1) {
     return ratio_metric(name, outcomes, nats, [=](const Outcome& outcome) { return scale * static_cast<double>(outcome.*unit); });
   };
@@ -158,7 +152,7 @@ std::vector<Metric> compute_metrics(TaskKind kind, std::span<const Outcome> outc
                exponential(nats_per("perplexity", &Outcome::tokens)), exponential(nats_per("word_perplexity", &Outcome::words))};
   }
   if (kind == TaskKind::kCompletion) {
-    metrics.push_back(exponential(ratio_metric("answer_perplexity", outcomes, nats, one)));
+    metrics.push_back(exponential(ratio_metric("answer_perplexity", outcomes, nats)));
   } else if (kind != TaskKind::kMultipleChoice && std::ranges::any_of(outcomes, &Outcome::tokens)) {
     metrics.push_back(nats_per(kind == TaskKind::kPreference ? "chosen_loss" : "loss", &Outcome::tokens));
   }
@@ -211,8 +205,7 @@ void prefer_exact_match(std::span<Metric> metrics) {
 }
 
 Metric reference_probability(std::span<const Outcome> outcomes) {
-  const PerOutcome probability = [](const Outcome& outcome) { return std::exp(outcome.logprob); };
-  Metric metric = ratio_metric(kReferenceProbability, outcomes, probability, [](const Outcome&) { return 1.0; });
+  Metric metric = ratio_metric(kReferenceProbability, outcomes, [](const Outcome& outcome) { return std::exp(outcome.logprob); });
   metric.is_fraction = true;
   return metric;
 }
@@ -227,15 +220,13 @@ std::vector<std::string> selectable_metrics(TaskKind kind) {
 }
 
 Difference paired_difference(const Metric& baseline, const Metric& model, bool is_within_noise) {
-  std::vector<double> deviations(model.deviations.size());
-  std::ranges::transform(model.deviations, baseline.deviations, deviations.begin(), std::minus<>());
-  Difference difference{model.value - baseline.value, standard_error_of(deviations), is_within_noise};
+  Metric change{.name = model.name, .value = model.value - baseline.value, .deviations = model.deviations};
+  std::ranges::transform(model.deviations, baseline.deviations, change.deviations.begin(), std::minus<>());
+  Difference difference{change.value, change.standard_error(), is_within_noise};
   const bool counts_clusters = baseline.is_binary && model.is_binary && model.own_interval;
   if (baseline.interval() && model.interval()) {
-    const SampleMean mean{
-        .value = difference.value, .standard_error = difference.standard_error, .examples = std::ssize(deviations)};
-    difference.interval =
-        difference_interval(mean, counts_clusters || (baseline.count() && model.count()), difference.is_within_noise);
+    const bool is_of_counts = counts_clusters || (baseline.count() && model.count());
+    difference.interval = difference_interval(sample_mean(change), is_of_counts, is_within_noise);
   }
   return difference;
 }
@@ -248,7 +239,6 @@ std::vector<Confusion> commonest_confusions(std::span<const Outcome> outcomes, s
     }
   }
   std::vector<Confusion> confusions;
-  confusions.reserve(counts.size());
   for (const auto& [pair, count] : counts) {
     confusions.push_back({.expected = pair.first, .predicted = pair.second, .count = count});
   }
@@ -275,8 +265,7 @@ Metric ratio_metric(std::string name, std::span<const Outcome> outcomes, const P
 
 Metric ratio_or_zero(std::string name, std::span<const Outcome> outcomes, const PerOutcome& numerator,
                      const PerOutcome& denominator) {
-  const PerOutcome one = [](const Outcome& /*outcome*/) { return 1.0; };
-  return ratio_metric(std::move(name), outcomes, numerator, std::ranges::none_of(outcomes, denominator) ? one : denominator);
+  return ratio_metric(std::move(name), outcomes, numerator, std::ranges::none_of(outcomes, denominator) ? kOneEach : denominator);
 }
 
 }  // namespace rhea

@@ -72,8 +72,11 @@ std::vector<Confusion> commonest_confusions(std::span<const Outcome> outcomes, s
 
 using PerOutcome = std::function<double(const Outcome&)>;
 
+inline constexpr auto kOneEach = [](const Outcome& /*outcome*/) { return 1.0; };
+
+// Without a denominator, it is a mean.
 Metric ratio_metric(std::string name, std::span<const Outcome> outcomes, const PerOutcome& numerator,
-                    const PerOutcome& denominator);
+                    const PerOutcome& denominator = kOneEach);
 
 // Is 0 where the denominator is, as in scikit-learn.
 Metric ratio_or_zero(std::string name, std::span<const Outcome> outcomes, const PerOutcome& numerator,

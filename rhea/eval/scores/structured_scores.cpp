@@ -14,6 +14,7 @@
 
 #include <algorithm>
 #include <map>
+#include <ranges>
 
 namespace rhea {
 namespace {
@@ -240,10 +241,7 @@ std::vector<FieldCounts> counts_by_field(std::span<const Outcome> outcomes) {
     }
   }
   std::vector<FieldCounts> fields;
-  fields.reserve(by_name.size());
-  for (auto& [name, counts] : by_name) {
-    fields.push_back(std::move(counts));
-  }
+  std::ranges::move(std::views::values(by_name), std::back_inserter(fields));
   const auto errors = [](const FieldCounts& field) { return field.expected + field.predicted - (2 * field.correct); };
   std::ranges::stable_sort(fields, std::greater<>(), errors);
   return fields;

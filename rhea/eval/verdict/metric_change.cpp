@@ -1,7 +1,6 @@
 #include "rhea/eval/verdict/metric_change.h"
 
 #include "rhea/eval/scores/column_scores.h"
-#include "rhea/eval/scores/distinct_inputs.h"
 #include "rhea/eval/scores/label_metrics.h"
 #include "rhea/eval/scores/metric_text.h"
 #include "rhea/eval/scores/metric_traits.h"
@@ -91,7 +90,7 @@ bool disagree(const MetricChange& lead, MetricChanges others) {
 }
 
 Metric share_metric(std::string name, std::span<const Outcome> outcomes, const std::function<bool(const Outcome&)>& holds) {
-  Metric metric = ratio_metric(std::move(name), outcomes, holds, [](const Outcome& /*outcome*/) { return 1.0; });
+  Metric metric = ratio_metric(std::move(name), outcomes, holds);
   metric.is_fraction = true;
   metric.is_binary = true;
   return metric;

@@ -82,13 +82,10 @@ nlohmann::ordered_json summary_json(const Scoreboard& board) {
   nlohmann::ordered_json json = {{"standing", name_of(verdict.standing)},
                                  {"headline", headline_of(board, verdict)},
                                  {"model", verdict.model},
-                                 {"baseline", nullptr},
+                                 {"baseline", board.models.size() > 1 ? nlohmann::ordered_json(verdict.other) : nullptr},
                                  {"metric", verdict.main.after->name},
                                  {"label", traits_of(verdict.main.after->name, board.kind).label},
                                  {"findings", nlohmann::ordered_json::array()}};
-  if (board.models.size() > 1) {
-    json["baseline"] = verdict.other;
-  }
   for (const auto& [role, name, metric] : shown_scores(board, verdict)) {
     json["scores"].push_back({{"role", role},
                               {"name", name},
