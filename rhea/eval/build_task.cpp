@@ -72,7 +72,7 @@ Task build_template_task(const EvalConfig& config, const Pretrained& source, con
   }
   Task task = template_task(config, prompter);
   task.format = std::make_shared<const ResponseFormat>(ResponseFormat::of(chat, prompter.chat_input));
-  if (task.kind == TaskKind::kGeneration || task.kind == TaskKind::kLabels) {
+  if (has_responses(task)) {
     task.matching = std::move(matching);
   }
   return task;

@@ -28,11 +28,9 @@
 #include "rhea/metrics/own_scores.h"
 #include "rhea/pretrained/adapter.h"
 #include "rhea/pretrained/pictures/model_encoder.h"
-#include "rhea/pretrained/result_step.h"
 #include "rhea/pretrained/vocabulary/grow_vocabulary.h"
 #include "rhea/tokenizers/pictures/picture_tokens.h"
 #include "rhea/train/build_dataset.h"
-#include "rhea/train/builders/dataset.h"
 #include "rhea/train/run/held_out.h"
 #include "rhea/train/run/protect_inputs.h"
 #include "rhea/vision/unseen_pictures.h"
@@ -140,9 +138,7 @@ void drop_trained_examples(std::vector<Candidate>& candidates, const EvalConfig&
   }
   for (Candidate& candidate : candidates) {
     if (is_all) {
-      TaskOrigin origin = *candidate.task.origin;
-      origin.is_training_data = true;
-      candidate.task.origin = std::make_shared<const TaskOrigin>(std::move(origin));
+      own_copy(candidate.task.origin).is_training_data = true;
     } else {
       candidate.task = without_examples(std::move(candidate.task), is_trained);
     }
@@ -231,14 +227,12 @@ Candidate build_candidate(const std::string& name, const DescribedModel& model, 
   if (const auto table = trained_table(config.dataset); table && is_table(config.dataset)) {
     warn_of_forbidden_rows(config.dataset, *table, *candidate.tokenizer);
   }
-  std::shared_ptr<const TaskOrigin>& built = candidate.task.origin;
-  TaskOrigin origin = built != nullptr ? *built : TaskOrigin{.dataset = config.dataset};
+  TaskOrigin& origin = own_copy(candidate.task.origin, {.dataset = config.dataset});
   origin.model = model;
   origin.training = find_training_data(model, *candidate.tokenizer, config.dataset.cache_folder);
   if (origin.training != nullptr && (candidate.task.constrain || spec_of(model.description.dataset).answer_kind == "labels")) {
     allow_trained_labels(candidate.task, origin.training->all);
   }
-  built = std::make_shared<const TaskOrigin>(std::move(origin));
   return candidate;
 }
 
@@ -269,8 +263,7 @@ void limit_rows_as_predict(Candidate& candidate, const EvalSection& eval) {
 }
 
 // A declaration of any model replaces a guess.
-std::map<std::string, ColumnRule> with_all_declarations(std::map<std::string, ColumnRule> rules,
-                                                        std::span<const Candidate> candidates) {
+void adopt_declared_rules(std::map<std::string, ColumnRule>& rules, std::span<const Candidate> candidates) {
   for (const Candidate& candidate : candidates) {
     const TableTask* own = candidate.task.table.get();
     for (auto& [name, rule] : rules) {
@@ -279,7 +272,6 @@ std::map<std::string, ColumnRule> with_all_declarations(std::map<std::string, Co
       }
     }
   }
-  return rules;
 }
 
 // Each table model decodes by its own description, but all are scored by the same kinds.
@@ -290,9 +282,7 @@ void share_column_kinds(std::vector<Candidate>& candidates) {
     return;
   }
   Task scored = first->task;
-  TableTask shared = *scored.table;
-  shared.table.rules = with_all_declarations(shared.table.rules, candidates);
-  scored.table = std::make_shared<const TableTask>(std::move(shared));
+  adopt_declared_rules(own_copy(scored.table).table.rules, candidates);
   for (Candidate& candidate : candidates) {
     grade_like(candidate.task, scored);
   }
@@ -465,11 +455,11 @@ std::unique_ptr<Model> load_eval_teacher(const EvalConfig& config, std::span<con
   if (config.eval.teacher.empty()) {
     return nullptr;
   }
-  if (const TaskKind kind = candidates.front().task.kind; kind == TaskKind::kMultipleChoice || kind == TaskKind::kPreference) {
-    fail_usage("eval.teacher needs texts or responses, but this task is of kind {}", name_of(kind));
+  const Task& task = candidates.front().task;
+  if (task.kind == TaskKind::kMultipleChoice || task.kind == TaskKind::kPreference) {
+    fail_usage("eval.teacher needs texts or responses, but this task is of kind {}", name_of(task.kind));
   }
-  if (const Task& task = candidates.front().task;
-      task.kind != TaskKind::kText && task.example(0, /*context=*/1024).scored.empty()) {
+  if (task.kind != TaskKind::kText && task.example(0, /*context=*/1024).scored.empty()) {
     fail_usage("eval.teacher needs texts or responses, but this task only generates. Evaluate on chats or on task.text");
   }
   const DescribedModel teacher = open_described_model(config.eval.teacher, std::make_shared<SavedRuns>());

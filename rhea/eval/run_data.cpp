@@ -6,7 +6,6 @@
 #include "rhea/core/error.h"
 #include "rhea/core/failure.h"
 #include "rhea/core/files.h"
-#include "rhea/core/log.h"
 #include "rhea/core/text.h"
 #include "rhea/data/loader/split.h"
 #include "rhea/data/loader/token_hash.h"
@@ -16,12 +15,10 @@
 #include "rhea/data/survey.h"
 #include "rhea/data/table/file_columns.h"
 #include "rhea/data/table/table_dataset.h"
-#include "rhea/eval/comparison/comparison.h"
 #include "rhea/eval/matching/json_answer.h"
 #include "rhea/eval/matching/reference.h"
 #include "rhea/eval/table_decoding.h"
 #include "rhea/tokenizers/pictures/picture_tokens.h"
-#include "rhea/train/build_dataset.h"
 #include "rhea/train/builders/dataset.h"
 #include "rhea/train/run/held_out.h"
 
@@ -365,9 +362,7 @@ void grade_like(Task& task, const Task& scored) {
   const TableTask* table = scored.table.get();
   if (table != nullptr && task.table != nullptr &&
       std::ranges::is_permutation(task.table->table.output_names(), table->table.output_names())) {
-    TableTask own = *task.table;
-    own.table.rules = table->table.rules;
-    task.table = std::make_shared<const TableTask>(std::move(own));
+    own_copy(task.table).table.rules = table->table.rules;
   }
   if (!task.constrain) {
     task.kind = scored.kind;

@@ -208,9 +208,8 @@ std::vector<EvalConfig> config_of_each_model(EvalConfig config, const std::vecto
   }
   detect_preference_pairs(config);
   std::vector<EvalConfig> configs;
-  std::ranges::transform(own, std::back_inserter(configs),
-                         [&](const auto& each) { return of_pairs ? config : each.value_or(config); });
-  for (EvalConfig& each : configs) {
+  for (const std::optional<EvalConfig>& read : own) {
+    EvalConfig& each = configs.emplace_back(of_pairs ? config : read.value_or(config));
     if (!has_task_templates(each)) {
       adopt_trained_responses(each.dataset, descriptions);
     }

@@ -4,7 +4,6 @@
 #include "rhea/core/lower_case.h"
 #include "rhea/core/text.h"
 #include "rhea/core/utf8.h"
-#include "rhea/data/resolved_dataset.h"
 #include "rhea/data/table/derive_schema.h"
 #include "rhea/data/table/file_columns.h"
 #include "rhea/data/table/table_dataset.h"
@@ -37,7 +36,7 @@ void adopt_column_kinds(Task& task, const ScoringConfig& scoring, const TableSpe
   const ColumnRule& rule = table.rule(first.name);
   const bool goes_by_table = table.outputs.size() == 1;
   const bool has_class_numbers = rule.kind == ColumnKind::kAmount && !rule.is_declared && !first.values.empty();
-  const bool is_one_label = table.outputs.size() == 1 && (rule.kind == ColumnKind::kLabel || has_class_numbers);
+  const bool is_one_label = goes_by_table && (rule.kind == ColumnKind::kLabel || has_class_numbers);
   const bool has_partial_credit = !table.outputs_of_kind(ColumnKind::kSet).empty() ||
                                   !table.outputs_of_kind(ColumnKind::kAmount).empty() ||
                                   !table.outputs_of_kind(ColumnKind::kProse).empty();
@@ -63,12 +62,6 @@ std::string_view row_of_prompt(const TableTask& task, std::string_view prompt) {
   }
   prompt.remove_suffix(suffix);
   return prompt;
-}
-
-void cut_off_labels(Task& task) {
-  TableTask own = *task.table;
-  own.decoder.closing_tokens = 0;
-  task.table = std::make_shared<const TableTask>(std::move(own));
 }
 
 // No special token sets a classifier's row off from the rows of its prompt.
@@ -117,7 +110,7 @@ void set_table_decoding(Task& task, const ScoringConfig& scoring, const DatasetC
   if (scoring.max_new_tokens == 0 && has_responses(task)) {
     set_row_limits(task, task.table->decoder);
   } else {
-    cut_off_labels(task);
+    own_copy(task.table).decoder.closing_tokens = 0;  // labels are cut off at the limit
   }
 }
 
@@ -126,7 +119,7 @@ void declare_column_kinds(Task& task, const ScoringConfig& scoring, const Datase
     fail_usage("dataset.output_kinds would have no effect: it needs a table model, or dataset.inputs and dataset.outputs");
   }
   const TableSpec scored = derive_table_spec(dataset);
-  TableTask own = task.table != nullptr ? *task.table : TableTask{.table = scored, .decoder = {}};
+  TableTask& own = own_copy(task.table, {.table = scored, .decoder = {}});
   const std::vector<std::string> in_file = with_file_columns(own.table, dataset).output_names();
   for (std::size_t i = 0; i < in_file.size(); ++i) {
     const ColumnRule& declared = scored.rule(in_file[i]);
@@ -141,8 +134,7 @@ void declare_column_kinds(Task& task, const ScoringConfig& scoring, const Datase
     }
     rule.is_declared = true;
   }
-  task.table = std::make_shared<const TableTask>(std::move(own));
-  adopt_column_kinds(task, scoring, task.table->table);
+  adopt_column_kinds(task, scoring, own.table);
 }
 
 void set_row_limits(Task& task, const RowDecoder& decoder, std::optional<std::int64_t> otherwise) {
@@ -155,10 +147,8 @@ void set_row_limits(Task& task, const RowDecoder& decoder, std::optional<std::in
 }
 
 Task without_constraints(Task task) {
-  TableTask own = *task.table;
-  own.decoder.copied.clear();
+  own_copy(task.table).decoder.copied.clear();
   task.response_schema.clear();
-  task.table = std::make_shared<const TableTask>(std::move(own));
   return task;
 }
 

@@ -76,9 +76,7 @@ void score_lines_as_json(Task& task, const ScoringConfig& scoring, const Dataset
   if (table == nullptr) {
     return;
   }
-  TaskOrigin origin = task.origin != nullptr ? *task.origin : TaskOrigin{.dataset = dataset, .corpora = corpora};
-  origin.lines = table;
-  task.origin = std::make_shared<const TaskOrigin>(std::move(origin));
+  own_copy(task.origin, {.dataset = dataset, .corpora = corpora}).lines = table;
   task.example = [in_lines = std::move(task.example), table](std::int64_t i, std::int64_t context) {
     Example example = in_lines(i, context);
     example.reference = json_of_lines(*table, example.reference);

@@ -86,8 +86,7 @@ std::optional<Task> task_as_read(const Candidate& start, const DatasetConfig& da
   config.dataset = dataset;
   Task task = build_unsplit_task(config, start.source, *start.tokenizer);
   if (task.size != tuned.task.size || has_responses(tuned.task)) {
-    std::vector<std::int64_t> places = places_of_examples(task, tuned.task);
-    task = with_examples(std::move(task), std::move(places));
+    task = with_examples(task, places_of_examples(task, tuned.task));
   }
   if (2 * task.size < tuned.task.size) {
     return std::nullopt;
@@ -160,8 +159,7 @@ Candidate start_candidate(const DescribedModel& start, const TunedTask& tuned) {
   bool has_own_task = false;
   const std::optional<std::string> failure = failure_of([&] { has_own_task = give_own_task(candidate, start, tuned); });
 
-  const std::shared_ptr<const TaskOrigin>& built = candidate.task.origin;
-  TaskOrigin origin = built != nullptr ? *built : TaskOrigin{.dataset = tuned.task.origin->dataset};
+  TaskOrigin& origin = own_copy(candidate.task.origin, {.dataset = tuned.task.origin->dataset});
   origin.model = start;
   origin.training = nullptr;
   origin.is_trained.clear();
@@ -172,7 +170,6 @@ Candidate start_candidate(const DescribedModel& start, const TunedTask& tuned) {
   if (failure) {
     origin.findings.push_back({.text = "The base got the fine-tune's tokens and prompts instead of its own: " + *failure});
   }
-  candidate.task.origin = std::make_shared<const TaskOrigin>(std::move(origin));
   return candidate;
 }
 

@@ -117,7 +117,8 @@ std::string response_text(const Tokenizer& tokenizer, std::span<const std::int32
 
 DocumentScoring document_scoring(const DatasetConfig& dataset, const Tokenizer& tokenizer, const ValidationConfig* validation) {
   const DatasetConfig resolved = resolve_format(dataset);
-  DocumentScoring scoring{.responses = scored_responses(resolved.format)};
+  // A prompt has one reference.
+  DocumentScoring scoring{.responses = resolved.format == "prompt" ? ScoredResponses::kLast : ScoredResponses::kTrained};
   if (uses_chat_template(resolved)) {
     const ChatTemplate chat = find_chat_template(dataset.chat_template, tokenizer.file(), "dataset.chat_template");
     const ChatInput fixed{.messages = {}, .variables = special_token_variables(tokenizer, tokenizer.file())};

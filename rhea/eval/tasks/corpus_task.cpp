@@ -7,7 +7,7 @@
 #include "rhea/eval/tasks/text_parts.h"
 
 #include <algorithm>
-#include <memory>
+#include <functional>
 
 namespace rhea {
 namespace {
@@ -134,11 +134,8 @@ struct PairResponses {
 };
 
 // Puts the first responses that differ in front.
-PairResponses responses_of_pair(const CorpusDocument& chosen, const ChatDocuments& chats, ScoredResponses scored) {
+PairResponses responses_of_pair(const CorpusDocument& chosen, const ChatDocuments& chats) {
   const CorpusDocument rejected{.corpus = chosen.corpus, .number = chosen.number + 1};
-  if (scored == ScoredResponses::kLast) {
-    return {.chosen = {last_response_of(chosen)}, .rejected = {last_response_of(rejected)}};
-  }
   PairResponses pair{.chosen = responses_of_chat(chosen), .rejected = responses_of_chat(rejected)};
   const std::size_t last = std::min(pair.chosen.size(), pair.rejected.size()) - 1;
   std::size_t parting = 0;
@@ -166,11 +163,11 @@ Example example_of_pair(const PairResponses& pair, const ChatDocuments& chats) {
 }
 
 void set_pair_examples(Task& task, const std::vector<CorpusDocument>& chosen, const ChatDocuments& chats,
-                       const ScoringConfig& config, ScoredResponses scored) {
+                       const ScoringConfig& config) {
   std::vector<PairResponses> pairs;
   std::vector<ChatResponse> generated;
   for (const CorpusDocument& document : sample_of_items(chosen, config.max_examples)) {
-    pairs.push_back(responses_of_pair(document, chats, scored));
+    pairs.push_back(responses_of_pair(document, chats));
     generated.push_back(pairs.back().chosen.front());
   }
   task.kind = TaskKind::kPreference;
@@ -224,7 +221,7 @@ Task document_task(const Corpora& corpora, const DataLoaderOptions& options, con
   task.format = std::move(scoring.format);
   const ChatDocuments chats(options, tokenizer, task, std::move(scoring.tools));
   if (options.pairs) {
-    set_pair_examples(task, distinct_pairs(corpora, options), chats, config, scoring.responses);
+    set_pair_examples(task, distinct_pairs(corpora, options), chats, config);
     return task;
   }
   task.constrain = config.constrain;

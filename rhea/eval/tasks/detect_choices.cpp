@@ -4,7 +4,6 @@
 #include "rhea/core/log.h"
 #include "rhea/core/text.h"
 #include "rhea/data/readers/field_names.h"
-#include "rhea/data/resolved_dataset.h"
 #include "rhea/data/sample_formats/column_map.h"
 #include "rhea/data/sample_formats/detect_format.h"
 #include "rhea/data/sample_formats/record_fields.h"
@@ -97,7 +96,7 @@ struct ChoiceLayout {
 
 // Columns a and b may as well be the operands of a sum, so only capitals decide alone.
 bool has_choices(const ChoiceLayout& layout, const FieldPicker& fields) {
-  if (!layout.list.empty() || layout.columns.empty() || layout.columns.front() == "A") {
+  if (layout.columns.empty() || layout.columns.front() == "A") {
     return !layout.list.empty() || !layout.columns.empty();
   }
   const auto answer = fields.value(layout.answer);

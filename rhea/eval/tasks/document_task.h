@@ -9,16 +9,11 @@ class RecordTools;
 
 enum class TextFraming : std::uint8_t { kLmEval, kLoader };
 
-// kLast is for prompts, whose earlier responses are only context. With kTrained:
+// kLast is for prompts, whose earlier responses are only context, and not for pairs. With kTrained:
 //   - Each response of a chat is an example, with the chat's index and document_hash. max_examples counts these.
 //   - A pair's Example::scored has its chosen and rejected responses in turn, beginning with the first that differ. Empty ones
 //     pad the shorter chat.
 enum class ScoredResponses : std::uint8_t { kLast, kTrained };
-
-// A prompt has one reference.
-inline ScoredResponses scored_responses(std::string_view format) {
-  return format == "prompt" ? ScoredResponses::kLast : ScoredResponses::kTrained;
-}
 
 struct DocumentScoring {
   TextFraming framing = TextFraming::kLoader;

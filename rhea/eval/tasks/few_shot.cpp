@@ -73,7 +73,7 @@ std::vector<std::int64_t> FewShotSampler::sample(std::int64_t pool, std::int64_t
 }
 
 std::vector<std::int64_t> FewShotSampler::next(const std::function<bool(std::int64_t)>& is_same) {
-  if (!is_same || count_ == 0) {
+  if (count_ == 0) {
     return sample(pool_, count_);
   }
   std::vector<std::int64_t> drawn = sample(pool_, count_ + 1);

@@ -13,9 +13,9 @@ class FewShotSampler {
   // Draws `count` of `pool` examples per call; the first ones unless is_random.
   FewShotSampler(std::int64_t pool, std::int64_t count, bool is_random);
 
-  // Returns the next draw. If the evaluated record is itself in the pool, is_same must recognize it and its duplicates. Throws
+  // Returns the next draw from a pool that has the evaluated record. is_same must recognize it and its duplicates. Throws
   // UsageError if the pool is too small.
-  std::vector<std::int64_t> next(const std::function<bool(std::int64_t)>& is_same = {});
+  std::vector<std::int64_t> next(const std::function<bool(std::int64_t)>& is_same);
 
   // Returns the next draw from another dataset than the evaluated one. Examples that are the same nevertheless are replaced with
   // the first ones that are not, which leaves later draws as they are.

@@ -14,7 +14,6 @@
 #include "rhea/eval/example_records.h"
 #include "rhea/eval/hosted/example_chats.h"
 #include "rhea/train/build_dataset.h"
-#include "rhea/train/builders/dataset.h"
 
 namespace rhea {
 namespace {

@@ -97,9 +97,8 @@ void check_generation_settings(const Task& task, const ScoringConfig& config) {
   const TaskConfig& match = task.matching;
   const bool matches =
       !(match.extract + match.extract_last).empty() || !match.stop.empty() || !match.ignore.empty() || match.ignore_case;
-  const bool generates = task.kind == TaskKind::kGeneration || task.kind == TaskKind::kLabels;
   const bool limits_nothing = config.max_new_tokens > 0 && task.kind != TaskKind::kPreference;
-  if (!generates && (matches || limits_nothing || config.kind == "generation" || config.kind == "labels")) {
+  if (!has_responses(task) && (matches || limits_nothing || config.kind == "generation" || config.kind == "labels")) {
     fail_usage(
         "this task is of kind {}, which matches no answers: leave out eval.kind, eval.max_new_tokens and task.stop, extract, "
         "extract_last, ignore and ignore_case",

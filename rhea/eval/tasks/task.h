@@ -75,6 +75,14 @@ inline bool has_responses(const Task& task) {
 
 // The rest is for code that builds tasks.
 
+// Copies of a task share its table and origin. Replaces one by a copy, or null by `otherwise`, and returns that for changes.
+template <class Part>
+Part& own_copy(std::shared_ptr<const Part>& shared, const Part& otherwise = {}) {
+  const auto own = std::make_shared<Part>(shared != nullptr ? *shared : otherwise);
+  shared = own;
+  return *own;
+}
+
 // Returns `most` of the indices below `size` in ascending order: always the same random sample. 0: all.
 std::vector<std::int64_t> sample_indices(std::int64_t size, std::int64_t most);
 

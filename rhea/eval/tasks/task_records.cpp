@@ -6,7 +6,6 @@
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/record_formats.h"
 #include "rhea/data/readers/record_reader.h"
-#include "rhea/data/resolved_dataset.h"
 #include "rhea/data/sample_formats/record_fields.h"
 #include "rhea/data/sample_formats/template_variables.h"
 #include "rhea/eval/tasks/gold_choices.h"
@@ -80,15 +79,14 @@ class RecordTemplates {
         prompt_(task.text.empty() ? field_template("task.prompt", task.prompt) : field_template("task.text", task.text)),
         answer_(field_template("task.answer", task.answer)),
         prompt_names_(names_in_tags(task.prompt)),
-        answer_names_(names_in_tags(task.answer)),
-        answer_field_(only_expression(task.answer)) {
+        answer_names_(names_in_tags(task.answer)) {
     for (const std::string& choice : task.choices) {
       const bool is_list = task.choices.size() == 1;
       choices_.push_back(
           field_template("task.choices", is_list ? fmt::format("{{{{ ({}) | tojson }}}}", trimmed(choice, "{} ")) : choice));
     }
-    if (!answer_field_.empty() && task.choices.empty()) {
-      answer_json_ = field_template("task.answer", fmt::format("{{{{ ({}) | tojson }}}}", answer_field_));
+    if (const std::string expression = only_expression(task.answer); !expression.empty() && task.choices.empty()) {
+      answer_json_ = field_template("task.answer", fmt::format("{{{{ ({}) | tojson }}}}", expression));
     }
   }
 
@@ -172,7 +170,6 @@ class RecordTemplates {
   std::optional<ChatTemplate> answer_json_;
   std::vector<ChatTemplate> choices_;
   std::set<std::string> prompt_names_, answer_names_;
-  std::string answer_field_;  // or another expression
 };
 
 void visit_task_rows(const DatasetConfig& dataset, const TaskConfig& task, const std::function<void(const JsonView&)>& visit) {
