@@ -35,7 +35,7 @@ DocumentColumns::DocumentColumns(const std::filesystem::path& path, bool is_weig
     while (has_numbers && !entry.columns.starts_with('{')) {
       has_numbers = take_cell(entry.columns, entry.hashes.exchanges.emplace_back());
     }
-    if (!has_numbers || line.size() == rest.size() || !entry.columns.starts_with('{') || !line.ends_with('}')) {
+    if (!has_numbers || line.size() == rest.size() || !line.ends_with('}')) {
       fail("{}:{}: the line is corrupt", path.string(), entries_.size() + 1);
     }
     entries_.push_back(std::move(entry));
@@ -58,10 +58,6 @@ void DocumentColumnsWriter::add(std::string_view columns, double weight, const P
                          hashes.row,    hashes.inputs, hashes.text_key, hashes.record};
   numbers.insert(numbers.end(), hashes.exchanges.begin(), hashes.exchanges.end());
   file_.write(fmt::format("{} {} {}\n", weight, fmt::join(numbers, " "), columns));
-}
-
-void DocumentColumnsWriter::close() {
-  file_.close();
 }
 
 }  // namespace rhea

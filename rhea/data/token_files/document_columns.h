@@ -44,7 +44,7 @@ class DocumentColumnsWriter {
  public:
   explicit DocumentColumnsWriter(const std::filesystem::path& path) : file_(path) {}
   void add(std::string_view columns, double weight, const PromptHashes& hashes);
-  void close();
+  void close() { file_.close(); }
 
  private:
   FileWriter file_;

@@ -194,13 +194,11 @@ class Encoding {
       }
       encoded.ends.push_back(encoded.ids.size());
     }
-    for (const Sample& sample : samples) {
-      const std::size_t end = encoded.ends[document++];
-      check_text(sample.text, std::span(encoded.ids).subspan(begin, end - begin), encoded.turn);
-      begin = end;
-    }
     const std::uint64_t record_hash = xxh64(row.text);
     for (std::size_t i = 0; i < samples.size(); ++i) {
+      const std::size_t end = encoded.ends[document++];
+      check_text(samples[i].text, std::span(encoded.ids).subspan(begin, end - begin), encoded.turn);
+      begin = end;
       encoded.hashes.push_back(record.sample_hashes.empty() ? record.hashes : record.sample_hashes[i]);
       encoded.hashes.back().record = record_hash;
     }

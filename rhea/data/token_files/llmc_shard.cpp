@@ -49,12 +49,9 @@ bool has_bare_tokens(std::span<const std::byte> bytes) {
 // Begin and end of each document.
 template <class Id>
 std::vector<std::int64_t> find_documents(std::span<const Id> ids, std::span<const std::int32_t> separators) {
-  const auto separates = [&](Id id) {
-    return std::any_of(separators.begin(), separators.end(), [id](std::int32_t other) { return std::int64_t{id} == other; });
-  };
   std::vector<std::int64_t> bounds;
   for (auto begin = ids.begin(); begin != ids.end();) {
-    const auto end = std::find_if(begin, ids.end(), separates);
+    const auto end = std::find_first_of(begin, ids.end(), separators.begin(), separators.end());
     if (end != begin) {
       bounds.push_back(begin - ids.begin());
       bounds.push_back(end - ids.begin());

@@ -37,10 +37,14 @@ std::size_t bytes_per_token(std::uint8_t dtype, const std::string& name) {
   return dtype == kInt32 ? 4 : 2;
 }
 
-struct Sequences {
+// A view of the mapped .idx file.
+struct Index {
   std::string name;
-  Numbers<std::int32_t> lengths;
-  Numbers<std::int64_t> pointers;
+  std::int64_t num_sequences;
+  std::uint64_t num_documents;
+  Numbers<std::int32_t> lengths;          // [num_sequences]
+  Numbers<std::int64_t> pointers;         // [num_sequences]
+  Numbers<std::int64_t> first_sequences;  // [num_documents + 1]
   std::int64_t bytes_per_token;
   std::uint64_t bin_bytes;
 };
@@ -49,34 +53,31 @@ struct Range {
   std::int64_t begin = 0, end = 0;  // in tokens of the .bin
 };
 
-// Of sequences [first, last), which must follow each other.
-Range range_of(const Sequences& sequences, std::int64_t first, std::int64_t last) {
+// The sequences of a document must follow each other.
+Range range_of_document(const Index& index, std::uint64_t document) {
+  const std::int64_t first = index.first_sequences[document];
+  const std::int64_t last = index.first_sequences[document + 1];
+  if (last < first || last > index.num_sequences) {
+    fail("{}: the file is corrupt: document {} begins at sequence {} and ends at sequence {} of {}", index.name, document, first,
+         last, index.num_sequences);
+  }
   Range whole;
   for (std::int64_t i = first; i < last; ++i) {
-    const std::int64_t pointer = sequences.pointers[i], length = sequences.lengths[i], size = sequences.bytes_per_token;
-    const std::int64_t most = static_cast<std::int64_t>(sequences.bin_bytes) / size, begin = pointer / size;
+    const std::int64_t pointer = index.pointers[i], length = index.lengths[i], size = index.bytes_per_token;
+    const std::int64_t most = static_cast<std::int64_t>(index.bin_bytes) / size, begin = pointer / size;
     if (pointer < 0 || pointer % size != 0 || length < 0 || length > most || begin > most - length) {
       fail(
           "{}: sequence {} ({} tokens from byte {}) does not fit into the .bin file of {} bytes: one of the two files was cut "
           "short or belongs to another dataset",
-          sequences.name, i, length, pointer, sequences.bin_bytes);
+          index.name, i, length, pointer, index.bin_bytes);
     }
     if (i > first && begin != whole.end) {
-      fail("{}: sequences {} and {} belong to one document, but do not follow each other in the .bin file", sequences.name, i - 1,
-           i);
+      fail("{}: sequences {} and {} belong to one document, but do not follow each other in the .bin file", index.name, i - 1, i);
     }
     whole = {i == first ? begin : whole.begin, begin + length};
   }
   return whole;
 }
-
-// A view of the mapped .idx file.
-struct Index {
-  Sequences sequences;
-  std::int64_t num_sequences;
-  Numbers<std::int64_t> first_sequences;  // [num_documents + 1]
-  std::uint64_t num_documents;
-};
 
 Index read_index(std::span<const std::byte> bytes, const std::string& name, std::uint64_t bin_bytes) {
   if (bytes.size() < kHeaderBytes || std::memcmp(bytes.data(), kMagic.data(), kMagic.size()) != 0) {
@@ -93,23 +94,18 @@ Index read_index(std::span<const std::byte> bytes, const std::string& name, std:
     fail("{}: the header says {} sequences and {} documents, too many for a file of {} bytes: it was cut short or corrupt", name,
          sequences, documents, bytes.size());
   }
-  const Sequences sequences_of{name, bytes.data() + kHeaderBytes, bytes.data() + kHeaderBytes + sequences * 4,
-                               static_cast<std::int64_t>(token_bytes), bin_bytes};
   const Numbers<std::int64_t> firsts(bytes.data() + kHeaderBytes + sequences * 12);
   if (documents == 0 || firsts[0] != 0 || firsts[documents - 1] != static_cast<std::int64_t>(sequences)) {
     fail("{}: the file is corrupt: the documents do not cover all sequences", name);
   }
-  return {sequences_of, static_cast<std::int64_t>(sequences), firsts, documents - 1};
-}
-
-Range range_of_document(const Index& index, std::uint64_t document) {
-  const std::int64_t first = index.first_sequences[document];
-  const std::int64_t last = index.first_sequences[document + 1];
-  if (last < first || last > index.num_sequences) {
-    fail("{}: the file is corrupt: document {} begins at sequence {} and ends at sequence {} of {}", index.sequences.name,
-         document, first, last, index.num_sequences);
-  }
-  return range_of(index.sequences, first, last);
+  return {.name = name,
+          .num_sequences = static_cast<std::int64_t>(sequences),
+          .num_documents = documents - 1,
+          .lengths = bytes.data() + kHeaderBytes,
+          .pointers = bytes.data() + kHeaderBytes + (sequences * 4),
+          .first_sequences = firsts,
+          .bytes_per_token = static_cast<std::int64_t>(token_bytes),
+          .bin_bytes = bin_bytes};
 }
 
 std::vector<std::int64_t> bounds_without_separators(const Index& index, const TokenSpan& tokens,
@@ -140,7 +136,7 @@ std::unique_ptr<const TokenFile> open_megatron(const std::filesystem::path& bin,
   const auto bytes = file->bytes();
   const MappedFile index_file(megatron_index_of(bin));
   const Index index = read_index(index_file.bytes(), megatron_index_of(bin).string(), bytes.size());
-  const auto token_bytes = static_cast<std::size_t>(index.sequences.bytes_per_token);
+  const auto token_bytes = static_cast<std::size_t>(index.bytes_per_token);
   const TokenSpan tokens(bytes.data(), static_cast<std::int64_t>(bytes.size() / token_bytes), token_bytes);
   const auto find_bounds = [&] { return bounds_without_separators(index, tokens, separators); };
   return std::make_unique<const TokenFile>(bin, std::move(file), /*first=*/0, token_bytes, cache, find_bounds);

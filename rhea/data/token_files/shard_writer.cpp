@@ -112,10 +112,8 @@ void ShardWriter::open_shard() {
 
 // In this order: a kill between the rename and .shards.json makes the same shard again.
 void ShardWriter::close_shard() {
-  ShardHeader header;
-  header.magic = kind_for(record_).magic;
-  header.version = kind_for(record_).version;
-  header.num_tokens = static_cast<std::int32_t>(open_tokens_);
+  const ShardKind& kind = kind_for(record_);
+  const ShardHeader header{.magic = kind.magic, .version = kind.version, .num_tokens = static_cast<std::int32_t>(open_tokens_)};
   file_->overwrite(0, &header, sizeof(header));
   file_->close();
   file_.reset();

@@ -60,10 +60,10 @@ TokenFile::TokenFile(const std::filesystem::path& path, std::uint64_t key, Docum
   const std::uint64_t size = bytes.size();
   const bool plausible = (trailer.bytes_per_token == 2 || trailer.bytes_per_token == 4) && trailer.num_tokens <= size / 2 &&
                          trailer.num_documents <= size / 8 && trailer.num_targets <= trailer.num_tokens;
-  const std::uint64_t bounds_at = plausible ? padded_to_8(trailer.num_tokens * trailer.bytes_per_token) : 0;
-  const std::uint64_t targets_at = bounds_at + (plausible ? (trailer.num_documents + 1) * 8 : 0);
+  const std::uint64_t bounds_at = padded_to_8(trailer.num_tokens * trailer.bytes_per_token);
+  const std::uint64_t targets_at = bounds_at + ((trailer.num_documents + 1) * 8);
   const bool has_targets = trailer.num_targets < trailer.num_tokens;
-  const std::uint64_t target_bytes = plausible && has_targets ? bytes_of_bits(trailer.num_tokens) : 0;
+  const std::uint64_t target_bytes = has_targets ? bytes_of_bits(trailer.num_tokens) : 0;
   if (!plausible || targets_at + target_bytes + sizeof(trailer) != size) {
     fail("{}: {} tokens of {} bytes each and {} documents do not fit into a file of {} bytes", name_, trailer.num_tokens,
          trailer.bytes_per_token, trailer.num_documents, size);
@@ -197,10 +197,9 @@ void TokenFileWriter::append(std::span<const std::int32_t> ids, std::span<const 
 
 // Bits begin with the first token that is not a target.
 void TokenFileWriter::append_targets(std::size_t count, std::span<const std::uint8_t> targets) {
-  const auto is_target = [](std::uint8_t target) { return target != 0; };
-  const bool all = std::all_of(targets.begin(), targets.end(), is_target);
-  num_targets_ += all ? count : static_cast<std::size_t>(std::count_if(targets.begin(), targets.end(), is_target));
-  if (all && target_bits_.empty()) {
+  const auto only_read = static_cast<std::size_t>(std::ranges::count(targets, 0));
+  num_targets_ += count - only_read;
+  if (only_read == 0 && target_bits_.empty()) {
     return;
   }
   if (target_bits_.empty()) {
@@ -212,7 +211,7 @@ void TokenFileWriter::append_targets(std::size_t count, std::span<const std::uin
   target_bits_.resize((num_tokens_ + count + 7) / 8);
   for (std::size_t i = 0; i < count; ++i) {
     const std::uint64_t bit = num_tokens_ + i;
-    if (targets.empty() || is_target(targets[i])) {
+    if (targets.empty() || targets[i] != 0) {
       target_bits_[bit / 8] |= static_cast<std::uint8_t>(1U << (bit % 8));
     }
   }
