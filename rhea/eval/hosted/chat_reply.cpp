@@ -5,7 +5,6 @@
 #include "rhea/core/printable.h"
 #include "rhea/core/text.h"
 #include "rhea/data/sample_formats/record_fields.h"
-#include "rhea/eval/matching/json_answer.h"
 #include "rhea/eval/matching/schema_check.h"
 
 #include <fmt/ranges.h>

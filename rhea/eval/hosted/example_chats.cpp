@@ -79,13 +79,14 @@ std::vector<AskedChat> chats_of_records(const Task& task, const TaskOrigin& orig
       fail("{}: cannot find the record of example {}. Has the file changed?", task.dataset, chats.size() + 1);
     }
     const Example example = task.example(std::ssize(chats), kUnlimitedContext);
-    chats.push_back(read(parser.parse(task.dataset, record.json)));
+    AskedChat& chat = chats.emplace_back(read(parser.parse(task.dataset, record.json)));
+    chat.index = std::ssize(chats) - 1;
     const std::int64_t later = count_later_responses(example, origin.corpora);
-    drop_last_responses(chats.back().messages, 1 + later);
+    drop_last_responses(chat.messages, 1 + later);
     if (later > 0) {
-      chats.back().json_schema.clear();  // the request has asked only for the last response
+      chat.json_schema.clear();  // the request has asked only for the last response
     }
-    add_prompt_settings(dataset, chats.back());
+    add_prompt_settings(dataset, chat);
   }
   return chats;
 }
@@ -95,7 +96,7 @@ std::vector<AskedChat> chats_of_texts(const Task& task, const Tokenizer& tokeniz
   for (std::int64_t i = 0; i < task.size; ++i) {
     const Example example = task.example(i, kUnlimitedContext);
     const std::string text = tokenizer.decode(example.prompt, /*skip_special_tokens=*/true);
-    chats.push_back({.messages = {make_message("user", to_valid_text(text))}});
+    chats.push_back({.index = i, .messages = {make_message("user", to_valid_text(text))}});
   }
   return chats;
 }
@@ -118,11 +119,7 @@ std::vector<AskedChat> chats_of_examples(const Task& task, const Tokenizer& toke
   const TaskOrigin* origin = task.origin.get();
   const bool has_chats =
       has_responses(task) && origin != nullptr && !origin->corpora.empty() && uses_chat_template(resolve_format(origin->dataset));
-  std::vector<AskedChat> chats = has_chats ? chats_of_records(task, *origin, tokenizer) : chats_of_texts(task, tokenizer);
-  for (std::int64_t i = 0; i < std::ssize(chats); ++i) {
-    chats[i].index = i;
-  }
-  return chats;
+  return has_chats ? chats_of_records(task, *origin, tokenizer) : chats_of_texts(task, tokenizer);
 }
 
 }  // namespace rhea

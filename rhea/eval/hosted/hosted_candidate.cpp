@@ -7,7 +7,6 @@
 #include "rhea/config/recipes/predict_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/hash.h"
-#include "rhea/core/json_view.h"
 #include "rhea/core/log.h"
 #include "rhea/core/printable.h"
 #include "rhea/core/text.h"

@@ -6,7 +6,6 @@
 #include "rhea/core/printable.h"
 #include "rhea/core/process/outcome.h"
 #include "rhea/core/stop_signal.h"
-#include "rhea/core/text.h"
 #include "rhea/eval/hosted/chat_reply.h"
 #include "rhea/eval/hosted/saved_replies.h"
 #include "rhea/hub/http.h"
@@ -43,15 +42,6 @@ std::string without_row_number(const std::string& key) {
   return key.substr(key.find('-') + 1);
 }
 
-// A row keeps its reply when the rows before it change. Samples of one prompt differ in their seeds, and so in their keys.
-void add_keys_without_rows(std::map<std::string, std::string>& replies) {
-  std::map<std::string, std::string> by_request;
-  for (const auto& [key, body] : replies) {
-    by_request.try_emplace(without_row_number(key), body);
-  }
-  replies.merge(by_request);
-}
-
 ApiReply reply_saved_under(const std::string& key, const std::map<std::string, std::string>& replies) {
   const auto found = replies.find(replies.contains(key) ? key : without_row_number(key));
   return found != replies.end() ? read_api_reply(found->second) : ApiReply();
@@ -63,6 +53,19 @@ bool samples_by_extra_body(const RequestSettings& settings) {
   const jinja::Value* temperature = extra != nullptr ? extra->find("temperature") : nullptr;
   const jinja::Value* seed = extra != nullptr ? extra->find("seed") : nullptr;
   return (temperature != nullptr && temperature->truth()) || (settings.temperature > 0 && seed != nullptr && seed->is_none());
+}
+
+// A row keeps its reply when the rows before it change. Samples of one prompt differ in their seeds, and so in their keys.
+std::map<std::string, std::string> reusable_replies(const HostedOptions& options) {
+  std::map<std::string, std::string> replies = read_saved_replies(options.saved_replies);
+  if (!samples_by_extra_body(options.request)) {
+    std::map<std::string, std::string> by_request;
+    for (const auto& [key, body] : replies) {
+      by_request.try_emplace(without_row_number(key), body);
+    }
+    replies.merge(by_request);
+  }
+  return replies;
 }
 
 int tries_after(HostedFailure failure, bool is_probe) {
@@ -107,22 +110,9 @@ std::string HostedClient::request_of(const AskedChat& chat, RequestForm form) co
   return chat_request(model_.name(), options_.request, chat, form);
 }
 
-void HostedClient::load_saved_replies() {
-  std::map<std::string, std::string> replies = read_saved_replies(options_.saved_replies);
-  if (!samples_by_extra_body(options_.request)) {
-    add_keys_without_rows(replies);
-  }
-  saved_ = std::move(replies);
-}
-
 std::string HostedClient::key_of(const AskedChat& chat) const {
   const std::string request = request_of(chat, {.schema = SchemaForm::kLoose, .has_new_limit_name = model_.is_of_openai()});
   return fmt::format("{}-{:016x}", chat.index, xxh64(model_.url() + request));
-}
-
-std::optional<ChatReply> HostedClient::saved_reply(const AskedChat& chat) const {
-  ChatReply reply = read_chat_reply(chat, saved_ ? reply_saved_under(key_of(chat), *saved_) : ApiReply());
-  return reply.is_worth_repeating ? std::nullopt : std::optional(std::move(reply));
 }
 
 ChatReply HostedClient::accept(const AskedChat& chat, const HostedAnswer& answer) {
@@ -244,9 +234,9 @@ ChatReply HostedClient::ask_one(const AskedChat& chat, Worker& worker) {
   if (chat.messages.empty()) {
     return {.problem = "it has no prompt"};
   }
-  if (std::optional<ChatReply> saved = saved_reply(chat)) {
+  if (ChatReply saved = read_chat_reply(chat, reply_saved_under(key_of(chat), saved_)); !saved.is_worth_repeating) {
     ++reused_replies_;
-    return std::move(*saved);
+    return saved;
   }
   RequestForm form;
   HostedAnswer answer = send_in_any_form(chat, worker, form);
@@ -272,8 +262,9 @@ ChatReply HostedClient::ask_one(const AskedChat& chat, Worker& worker) {
 
 // After a failure, the requests on their way still end, so that their replies are saved.
 std::optional<std::vector<ChatReply>> HostedClient::ask(std::span<const AskedChat> chats, const std::function<void()>& on_reply) {
-  if (!saved_) {
-    load_saved_replies();
+  if (!has_read_saved_) {
+    saved_ = reusable_replies(options_);
+    has_read_saved_ = true;
   }
   std::vector<ChatReply> replies(chats.size());
   std::atomic<std::size_t> next = 0;

@@ -42,9 +42,7 @@ class HostedClient {
  private:
   struct Worker;
 
-  void load_saved_replies();
   [[nodiscard]] std::string key_of(const AskedChat& chat) const;
-  [[nodiscard]] std::optional<ChatReply> saved_reply(const AskedChat& chat) const;
   ChatReply accept(const AskedChat& chat, const HostedAnswer& answer);
 
   HostedAnswer send(const std::string& request, Worker& worker);
@@ -57,7 +55,8 @@ class HostedClient {
   HostedOptions options_;
   HostedModel model_;
   RequestGate gate_;
-  std::optional<std::map<std::string, std::string>> saved_;  // by an earlier command; none before they are read
+  std::map<std::string, std::string> saved_;  // by an earlier command
+  bool has_read_saved_ = false;
   std::atomic<std::int64_t> reused_replies_ = 0;
   std::atomic<std::int64_t> failures_ = 0;  // since the last success
   std::atomic<bool> has_settled_ = false;

@@ -90,10 +90,6 @@ Judgement::Judgement(std::string judge, std::string criterion, std::vector<Judge
     : judge_(std::move(judge)),
       criterion_(criterion.empty() ? "correct and helpful" : std::move(criterion)),
       examples_(std::move(examples)) {
-  try_judge(ask);
-}
-
-void Judgement::try_judge(const AskJudge& ask) {
   const std::vector<ResponsePair> pairs = trial_pairs(examples_);
   if (pairs.size() < kFewestTrialPairs) {
     failure_ =

@@ -48,8 +48,6 @@ class Judgement {
     std::vector<PairVerdict> verdicts;
   };
 
-  void try_judge(const AskJudge& ask);
-
   std::string judge_;
   std::string criterion_;
   std::vector<JudgedExample> examples_;
