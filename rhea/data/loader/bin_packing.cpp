@@ -7,41 +7,22 @@
 #include <utility>
 
 namespace rhea {
-namespace {
 
-// The space left in each of n rows, as a tree of maxima: the first row with enough is found on the way down.
-class FirstWithSpace {
- public:
-  FirstWithSpace(std::size_t n, std::int64_t capacity) : leaves_(std::bit_ceil(std::max<std::size_t>(n, 1))) {
-    space_.assign(2 * leaves_, capacity);
-  }
-
-  // Takes `length` from the first row that has as much; there must be one.
-  std::size_t take(std::int64_t length) {
-    std::size_t node = 1;
-    while (node < leaves_) {
-      node = 2 * node + (space_[2 * node] >= length ? 0 : 1);
-    }
-    const std::size_t row = node - leaves_;
-    space_[node] -= length;
-    for (node /= 2; node > 0; node /= 2) {
-      space_[node] = std::max(space_[2 * node], space_[2 * node + 1]);
-    }
-    return row;
-  }
-
- private:
-  std::size_t leaves_;
-  std::vector<std::int64_t> space_;  // [2 * leaves_], the root is 1
-};
-
-}  // namespace
-
+// The leaves of a tree of maxima, with root 1, are the rows' free space: the first row with enough is found on the way down.
 PackedItems pack_first_fit(std::span<const std::int64_t> lengths, std::int64_t capacity) {
+  const std::size_t leaves = std::bit_ceil(lengths.size());
+  std::vector<std::int64_t> space(2 * leaves, capacity);
   PackedItems rows;
-  FirstWithSpace space(lengths.size(), capacity);
   for (std::size_t item = 0; item < lengths.size(); ++item) {
-    const std::size_t row = space.take(lengths[item]);
+    std::size_t node = 1;
+    while (node < leaves) {
+      node = 2 * node + (space[2 * node] >= lengths[item] ? 0 : 1);
+    }
+    const std::size_t row = node - leaves;
+    space[node] -= lengths[item];
+    for (node /= 2; node > 0; node /= 2) {
+      space[node] = std::max(space[2 * node], space[2 * node + 1]);
+    }
     if (row == rows.size()) {
       rows.emplace_back();
     }

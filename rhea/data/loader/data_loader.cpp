@@ -77,22 +77,27 @@ class DataLoader::Prefetcher {
  public:
   explicit Prefetcher(DataLoader& loader) : loader_(loader), thread_([this](const std::stop_token& stop) { work(stop); }) {}
 
-  // Waits for the next step. Nothing when the epochs are over.
-  std::optional<Step> next() {
+  // Waits for the next step; null when the epochs are over. It is valid until next(), since a deque that grows does not move its
+  // elements.
+  const Step* peek() {
     std::unique_lock lock(mutex_);
-    if (!wait_for_step(lock)) {
+    changed_.wait(lock, [&] { return !steps_.empty() || finished_; });
+    if (steps_.empty() && error_) {
+      std::rethrow_exception(error_);
+    }
+    return steps_.empty() ? nullptr : &steps_.front();
+  }
+
+  // Takes that step.
+  std::optional<Step> next() {
+    if (peek() == nullptr) {
       return std::nullopt;
     }
+    const std::lock_guard lock(mutex_);
     Step step = std::move(steps_.front());
     steps_.pop_front();
     changed_.notify_all();
     return step;
-  }
-
-  // The same without taking it, or null. It is valid until next(), since a deque that grows does not move its elements.
-  const Step* peek() {
-    std::unique_lock lock(mutex_);
-    return wait_for_step(lock) ? &steps_.front() : nullptr;
   }
 
   bool wait_until_idle(std::chrono::milliseconds patience) {
@@ -102,14 +107,6 @@ class DataLoader::Prefetcher {
 
  private:
   [[nodiscard]] bool has_space() const { return std::ssize(steps_) < loader_.options_.prefetch; }
-
-  bool wait_for_step(std::unique_lock<std::mutex>& lock) {
-    changed_.wait(lock, [&] { return !steps_.empty() || finished_; });
-    if (steps_.empty() && error_) {
-      std::rethrow_exception(error_);
-    }
-    return !steps_.empty();
-  }
 
   void work(const std::stop_token& stop) {
     yield_to_math();

@@ -125,8 +125,7 @@ std::string show_row(const Tokenizer& tokenizer, const Batch& batch, std::int64_
       ids.push_back(static_cast<std::int32_t>(labels.back()));
       targets.push_back(1);
     }
-    ShowOptions rest = options;
-    rest.most_tokens = left;
+    const ShowOptions rest{.colour = options.colour, .most_tokens = left};
     text +=
         fmt::format("-- positions {}: {} tokens, {} targets\n{}\n", place, with_thousands(static_cast<std::int64_t>(ids.size())),
                     with_thousands(std::count(targets.begin(), targets.end(), 1)), show_tokens(tokenizer, ids, targets, rest));

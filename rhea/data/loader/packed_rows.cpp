@@ -68,7 +68,7 @@ class PackedRows : public RowSource {
   void seek(const RowPlace& place) override {
     const bool is_begin = place.document == 0 && place.token == 0;
     const bool in_pieces = pieces_.total() > 0 && (is_begin || place.served > 0);
-    const bool at_end = options_.epochs > 0 && place.epoch == options_.epochs && place.document == 0 && place.token == 0;
+    const bool at_end = options_.epochs > 0 && place.epoch == options_.epochs && is_begin;
     const bool possible = place.epoch >= 0 && (options_.epochs == 0 || place.epoch < options_.epochs) && place.document >= 0 &&
                           place.document < (in_pieces ? pieces_.total() : documents_.num_places()) && place.token >= 0;
     if (possible || at_end) {
@@ -272,13 +272,9 @@ class PackedRows : public RowSource {
       if (window_.in_pieces) {
         const auto [number, piece] = pieces_.find(next);
         add_piece(number, piece);
-        continue;
-      }
-      if (options_.pairs) {
+      } else if (options_.pairs) {
         add_pair(next);
-        continue;
-      }
-      if (!continues_chat(next)) {
+      } else if (!continues_chat(next)) {
         add_documents_from(next);
       }
     }

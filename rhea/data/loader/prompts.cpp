@@ -117,7 +117,7 @@ void replace_by_row_hashes(const TokenCorpus& corpus, std::vector<std::uint64_t>
 // instruction. If the links join most items, each goes by its own smallest, so that some can be held out.
 std::unordered_map<std::int64_t, std::uint64_t> picture_hashes_of(const TokenCorpus& corpus, std::int64_t item_size) {
   const std::int64_t items = is_picture_token(corpus.vocab_size()) ? corpus.num_documents() / item_size : 0;
-  std::vector<std::pair<std::uint64_t, std::int64_t>> shown;  // a picture, and an item
+  ItemsByHash shown;  // a picture, and an item
   std::unordered_map<std::uint64_t, std::int64_t> counts;
   for (std::int64_t item = 0; item < items; ++item) {
     for (const PictureInTokens& found : pictures_of_document(corpus, item * item_size)) {

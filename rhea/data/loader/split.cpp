@@ -89,35 +89,19 @@ std::vector<std::int64_t> CorpusSplit::survey_held_out() const {
   return listed;
 }
 
-void CorpusSplit::count_documents() {
-  if (split_ == Split::kAll) {
-    num_documents_ = corpus_->num_documents();
-    num_tokens_ = corpus_->num_tokens();
-    return;
+void CorpusSplit::divide() {
+  if (!(share_ > 0 && share_ < 1)) {
+    fail_usage("the fraction of held-out documents is {}; it must be between 0 and 1", share_);
   }
   hold_out_one();
   const IndexArray survey = index_cache_of(Split::kHeldOut).array("held_out", [this] { return survey_held_out(); });
-  if (split_ == Split::kTraining) {
-    num_documents_ = corpus_->num_documents() - survey[0];
-    num_tokens_ = corpus_->num_tokens() - survey[1];
-    return;
-  }
-  num_documents_ = survey[0];
-  num_tokens_ = survey[1];
-  for (std::int64_t i = 2; i < survey.size(); ++i) {
+  const bool is_training = split_ == Split::kTraining;
+  num_documents_ = is_training ? corpus_->num_documents() - survey[0] : survey[0];
+  num_tokens_ = is_training ? corpus_->num_tokens() - survey[1] : survey[1];
+  for (std::int64_t i = 2; !is_training && i < survey.size(); ++i) {
     few_items_.push_back(survey[i]);
   }
-}
-
-void CorpusSplit::divide() {
-  if (corpus_->num_documents() % item_size_ != 0) {
-    fail_usage("{}: {} documents cannot be preference pairs", corpus_->name(), corpus_->num_documents());
-  }
-  if (split_ != Split::kAll && !(share_ > 0 && share_ < 1)) {
-    fail_usage("the fraction of held-out documents is {}; it must be between 0 and 1", share_);
-  }
-  count_documents();
-  if (split_ != Split::kAll && (num_documents_ == 0 || num_documents_ == corpus_->num_documents())) {
+  if (num_documents_ == 0 || num_documents_ == corpus_->num_documents()) {
     fail_usage(
         "{}: cannot divide {} documents into a part for training and a part for validation (validation.share = {:.3g}). Use more "
         "documents, set validation.path, or train without validation: validation.enable=false",
@@ -130,7 +114,12 @@ CorpusSplit::CorpusSplit(std::shared_ptr<const TokenCorpus> corpus, const DataLo
       split_(options.split),
       share_(options.held_out_share),
       key_(split_key()),
-      item_size_(options.pairs ? 2 : 1) {
+      item_size_(options.pairs ? 2 : 1),
+      num_documents_(corpus_->num_documents()),
+      num_tokens_(corpus_->num_tokens()) {
+  if (num_documents_ % item_size_ != 0) {
+    fail_usage("{}: {} documents cannot be preference pairs", corpus_->name(), num_documents_);
+  }
   if (splits_by_hash(options)) {
     const std::vector<std::uint64_t> hashes = split_hashes_of(*corpus_, options);
     deciding_.assign(hashes.begin(), hashes.end());
@@ -143,7 +132,9 @@ CorpusSplit::CorpusSplit(std::shared_ptr<const TokenCorpus> corpus, const DataLo
   if (splits_by_hash(options) && !options.prompt_texts->rare_labels().empty()) {
     train_on_every_label(options.prompt_texts->rare_labels());
   }
-  divide();
+  if (split_ != Split::kAll) {
+    divide();
+  }
   if (split_ != Split::kTraining && !options.excluded.empty()) {
     exclude(options.excluded);
   }
@@ -226,10 +217,8 @@ std::int64_t CorpusSplit::skip_others(std::int64_t document) const {
 
 bool CorpusSplit::contains(std::int64_t document) const {
   const std::int64_t item = document / item_size_;
-  if (split_ == Split::kAll) {
-    return !excluded_items_.contains(item);
-  }
-  return is_held_out(item) == (split_ == Split::kHeldOut) && !excluded_items_.contains(item);
+  const bool is_of_split = split_ == Split::kAll || is_held_out(item) == (split_ == Split::kHeldOut);
+  return is_of_split && !excluded_items_.contains(item);
 }
 
 std::int64_t total_of(const Corpora& corpora, std::int64_t (TokenCorpus::*count)() const) {

@@ -33,7 +33,6 @@ class CorpusSplit {
   [[nodiscard]] IndexCache index_cache_of(Split split) const;
   [[nodiscard]] bool is_held_out(std::int64_t item) const;
   [[nodiscard]] std::vector<std::int64_t> survey_held_out() const;
-  void count_documents();
   void hold_out_one();
   void train_on_every_label(const std::vector<std::vector<std::uint64_t>>& labels);
   std::int64_t deciding_item(std::int64_t item) const { return deciding_.empty() ? item : deciding_[item]; }
@@ -45,7 +44,7 @@ class CorpusSplit {
   std::uint64_t key_;
   std::int64_t item_size_;           // in documents
   std::int64_t only_held_out_ = -1;  // where the share is less than a document
-  std::int64_t num_documents_ = 0, num_tokens_ = 0;
+  std::int64_t num_documents_, num_tokens_;
   std::set<std::int64_t> excluded_items_;
   std::vector<std::int64_t> few_items_;  // ascending: those of a held-out split, unless they are many
   std::vector<std::int64_t> deciding_;   // the number or hash that each item draws by; empty: its own number
