@@ -1,7 +1,6 @@
 #include "rhea/data/files/data_formats.h"
 
 #include "rhea/core/lower_case.h"
-#include "rhea/data/files/byte_stream.h"
 
 #include <algorithm>
 #include <array>

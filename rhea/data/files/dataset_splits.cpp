@@ -4,7 +4,6 @@
 #include "rhea/data/files/dataset_splits.h"
 
 #include "rhea/core/error.h"
-#include "rhea/core/files.h"
 #include "rhea/core/json_view.h"
 #include "rhea/core/log.h"
 #include "rhea/core/lower_case.h"
@@ -63,18 +62,25 @@ Paths saved_files(const fs::path& folder) {
              split.empty() ? "train" : split, fmt::join(splits, ", "));
 }
 
+// Unless `split` names one, it is "train", or the only split if no file is outside it.
+std::string choose_split_name(const std::string& folder, const std::set<std::string>& splits, const std::string& split,
+                              bool has_other_files) {
+  const std::string usual = splits.size() == 1 && !has_other_files ? *splits.begin() : "train";
+  std::string wanted = split.empty() ? usual : split;
+  if (!splits.contains(wanted)) {
+    refuse_split(folder, split, splits);
+  }
+  log_info("{}: split {} of {}", folder, wanted, fmt::join(splits, ", "));
+  return wanted;
+}
+
 Paths saved_split(const fs::path& folder, const std::string& split) {
   std::set<std::string> splits;
   const JsonFile dictionary(folder / "dataset_dict.json");
   for (const JsonView& name : dictionary.top()["splits"].items()) {
     splits.emplace(name.string());
   }
-  const std::string wanted = !split.empty() ? split : splits.size() == 1 ? *splits.begin() : "train";
-  if (!splits.contains(wanted)) {
-    refuse_split(folder, split, splits);
-  }
-  log_info("{}: split {} of {}", folder.string(), wanted, fmt::join(splits, ", "));
-  return saved_files(folder / wanted);
+  return saved_files(folder / choose_split_name(folder.string(), splits, split, /*has_other_files=*/false));
 }
 
 std::string split_of_folders(const fs::path& path) {
@@ -97,11 +103,6 @@ void prefer_files(const DatasetRoot& root, Paths& files, std::string (*rule)(con
 struct SplitFiles {
   std::map<std::string, Paths> by_split;
   Paths others;
-
-  [[nodiscard]] std::set<std::string> names() const {
-    const auto keys = std::views::keys(by_split);
-    return {keys.begin(), keys.end()};
-  }
 };
 
 SplitFiles group_by_split(const DatasetRoot& root, const Paths& files) {
@@ -118,20 +119,14 @@ SplitFiles group_by_split(const DatasetRoot& root, const Paths& files) {
 }
 
 Paths take_split(const DatasetRoot& root, const SplitFiles& groups, const std::string& split) {
-  auto found = groups.by_split.find(split.empty() ? "train" : split);
-  if (split.empty() && groups.by_split.size() == 1 && groups.others.empty()) {
-    found = groups.by_split.begin();
-  }
-  if (found == groups.by_split.end()) {
-    refuse_split(root.name, split, groups.names());
-  }
-  log_info("{}: split {} of {}", root.name, found->first, fmt::join(groups.names(), ", "));
+  const auto names = std::views::keys(groups.by_split);
+  const std::string wanted = choose_split_name(root.name, {names.begin(), names.end()}, split, !groups.others.empty());
   if (split.empty() && !groups.others.empty() && log_rank() == 0) {
     warn_about("data",
                "{}: leaving out the files that belong to no split ({}, such as {}). To read them, add them to dataset.path",
                root.name, groups.others.size(), groups.others.front().lexically_relative(root.path).string());
   }
-  return found->second;
+  return groups.by_split.at(wanted);
 }
 
 Paths repository_split(const DatasetRoot& root, Paths files, const std::string& split) {

@@ -18,10 +18,7 @@ std::vector<fs::path> glob_paths(const std::string& pattern) {
   glob_t found{};
   const auto aborts = [](const char* /*folder*/, int code) { return is_storage_fault(code) ? 1 : 0; };
   const int status = ::glob(pattern.c_str(), GLOB_NOSORT, aborts, &found);
-  std::vector<fs::path> paths;
-  for (std::size_t i = 0; status == 0 && i < found.gl_pathc; ++i) {
-    paths.emplace_back(found.gl_pathv[i]);
-  }
+  std::vector<fs::path> paths(found.gl_pathv, found.gl_pathv + (status == 0 ? found.gl_pathc : 0));
   ::globfree(&found);
   if (status == GLOB_ABORTED) {
     throw StorageError(fmt::format("{}: cannot list a folder of this pattern. Check its disk", pattern), EIO);

@@ -176,17 +176,17 @@ struct FolderSelection {
     if (!names_stray_files && splits_files) {
       said_when_read.emplace(LogFilter::Drops::kAll);
     }
-    const auto declared = choose_files_by_card(root, files, subset, split);
-    found_subsets = found_subsets || declared;
-    if (!declared && split.empty() && !is_hub_dataset(root.name)) {
+    if (auto declared = choose_files_by_card(root, files, subset, split)) {
+      found_subsets = true;
+      return std::move(*declared);
+    }
+    if (split.empty() && !is_hub_dataset(root.name)) {
       if (auto texts = files_of_working_folder(root, files, text_field, names_stray_files && log_rank() == 0)) {
         return std::move(*texts);
       }
     }
-    std::vector<fs::path> chosen = declared ? *declared : choose_by_names(root, files);
-    if (!declared) {
-      skip_stray_files(root, chosen, names_stray_files && log_rank() == 0);
-    }
+    std::vector<fs::path> chosen = choose_by_names(root, files);
+    skip_stray_files(root, chosen, names_stray_files && log_rank() == 0);
     return chosen;
   }
 

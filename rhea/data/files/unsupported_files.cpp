@@ -14,7 +14,6 @@
 #include <set>
 #include <span>
 #include <string_view>
-#include <utility>
 
 namespace rhea {
 namespace {

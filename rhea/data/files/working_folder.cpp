@@ -27,31 +27,20 @@ bool passes_if_readable(const std::function<bool()>& test) {
   }
 }
 
-std::string first_bytes_of(const fs::path& file) {
-  constexpr std::size_t kLooked = 8000;  // as by the reader of text
-  std::string bytes(kLooked, '\0');
-  bytes.resize(open_byte_stream(file)->read(bytes));
-  return bytes;
-}
-
 bool is_binary_file(const fs::path& file) {
-  return passes_if_readable([&file] { return first_bytes_of(file).find('\0') != std::string::npos; });
+  constexpr std::size_t kLooked = 8000;  // as by the reader of text
+  return passes_if_readable([&file] {
+    std::string bytes(kLooked, '\0');
+    bytes.resize(open_byte_stream(file)->read(bytes));
+    return bytes.find('\0') != std::string::npos;
+  });
 }
 
-bool is_below(const DatasetRoot& root, const fs::path& file, const std::function<bool(const fs::path&)>& is_wanted) {
-  fs::path folder = root.path;
-  for (const fs::path& name : file.lexically_relative(root.path).parent_path()) {
-    folder /= name;
-    if (is_wanted(folder)) {
-      return true;
-    }
-  }
-  return false;
-}
-
-bool holds_fixtures(const fs::path& folder) {
+bool is_fixture(const DatasetRoot& root, const fs::path& file) {
   constexpr auto kNames = std::to_array<std::string_view>({"tests", "test", "testdata", "fixtures", "examples", "docs"});
-  return std::ranges::count(kNames, folder.filename().string()) > 0;
+  const fs::path folders = file.lexically_relative(root.path).parent_path();
+  return std::any_of(folders.begin(), folders.end(),
+                     [&](const fs::path& name) { return std::ranges::count(kNames, name.string()) > 0; });
 }
 
 std::vector<SourceFile> as_sources(const fs::path& file) {
@@ -81,7 +70,7 @@ bool is_json_settings(const fs::path& file) {
 
 // Reading it will say what is wrong. Settings often have comments, and fixtures may be broken on purpose.
 bool is_broken_data(const DatasetRoot& root, const fs::path& file) {
-  return file.extension() != ".json" && !is_below(root, file, holds_fixtures) && !passes_if_readable([&file] {
+  return file.extension() != ".json" && !is_fixture(root, file) && !passes_if_readable([&file] {
            visit_records(as_sources(file), {}, [](const JsonView& /*record*/) { return false; });
            return true;
          });
@@ -134,7 +123,7 @@ bool has_records_to_train_on(const DatasetRoot& root, const FolderContents& cont
     if (!has_chats && is_json_settings(file) && !has_text_field(file, text_field)) {
       continue;
     }
-    const bool is_meant = (has_chats || has_only_tooling) && !is_below(root, file, holds_fixtures);
+    const bool is_meant = (has_chats || has_only_tooling) && !is_fixture(root, file);
     if (is_meant || ++datasets >= contents.texts.size()) {
       return true;
     }
