@@ -117,9 +117,9 @@ class TemplateUnderTest {
     AnswerStream stream(!opening.empty(), "", show, format_);
     std::ranges::for_each(text, [&stream](const char& byte) { stream.push({&byte, 1}); });
     stream.finish();
-    const ToolCallResponse said =
-        format_.read_calls(read.text, {{{"set", "c"}, false}}).value_or(ToolCallResponse{read.text, {}});
-    const std::string common = format_.in_common_form(std::string(opening) + text, {{{"set", "c"}, false}});
+    const TextParameters texts{.types = {{{"set", "c"}, {"string"}}}};
+    const ToolCallResponse said = format_.read_calls(read.text, texts).value_or(ToolCallResponse{read.text, {}});
+    const std::string common = format_.in_common_form(std::string(opening) + text, texts);
     EXPECT_TRUE(read_tool_calls(std::string_view(common).substr(reasoning_length(common))).value_or(ToolCallResponse()).calls ==
                 said.calls)
         << common;
