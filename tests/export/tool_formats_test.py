@@ -101,6 +101,7 @@ def test_required_calls_have_the_order_of_keys_that_the_template_trains(server):
 
 
 def test_a_quadratic_grammar_is_rejected(server):
-    many = TOOL | {"parameters": {"type": "object", "properties": {f"p{i}": {} for i in range(190)}}}
+    names = [f"p{i}" for i in range(400)]
+    many = TOOL | {"parameters": {"type": "object", "properties": {name: {} for name in names}, "required": names[::2]}}
     body = {"model": "lfm2_2_5", "messages": common.chat("Hi"), "tools": [{"type": "function", "function": many}]}
     assert "optional" in server.error(400, CHAT, body | {"tool_choice": "required"})

@@ -1,7 +1,7 @@
 // In an object with an optional property, the model chooses the order of the keys, with these exceptions. More than five required
 // properties keep their order among themselves. In Qwen's XML and Gemma's tool calls, objects of more than five properties keep
-// the schema's order, and the arguments of other formats that are no JSON object always do. If the template sorts the keys of a
-// call, as Gemma 4's does, that order stands for the schema's.
+// the schema's order, and the required arguments of other formats that are no JSON object always do. If the template sorts the
+// keys of a call, as Gemma 4's does, that order stands for the schema's.
 #include "rhea/inference/grammar/structural_tag.h"
 
 #include "rhea/chat/response_format.h"
@@ -23,6 +23,7 @@ namespace {
 using Format = nlohmann::ordered_json;
 
 constexpr std::string_view kGemmaQuote = R"(<|"|>)";  // the only one that the backend knows
+constexpr int kMaxArgumentDepth = 4;                  // of references and unions
 constexpr int kMaxWhitespace = 24;                    // in a row: without a limit, a model that has lost its way writes only that
 
 Format literal(const std::string& text) {
@@ -95,7 +96,7 @@ Format with_definitions(Format property, const Format& schema) {
   return property;
 }
 
-// keyword_arguments() repeats every property, with all definitions, for each argument that can be the first.
+// keyword_arguments() repeats every optional property, with all definitions, around each required one.
 void check_keyword_arguments(const std::vector<ToolSchema>& tools) {
   constexpr std::size_t kMaxBytes = 8 << 20;
   constexpr std::size_t kBytesPerArgument = 256;
@@ -105,9 +106,10 @@ void check_keyword_arguments(const std::vector<ToolSchema>& tools) {
     const std::string text = dump_json(schema);
     const Format properties = schema.value("properties", Format::object());
     const std::size_t outside_properties = text.size() - std::min(text.size(), dump_json(properties).size());
-    const std::size_t starts =
-        1 + properties.size() - std::min(properties.size(), schema.value("required", Format::array()).size());
-    bytes += starts * (text.size() + (properties.size() * (outside_properties + kBytesPerArgument)));
+    const std::size_t required = std::min(properties.size(), schema.value("required", Format::array()).size());
+    const std::size_t optional = properties.size() - required;
+    const std::size_t copies = optional == 0 ? 1 : required + 2;
+    bytes += (copies * text.size()) + ((required + (copies * optional)) * (outside_properties + kBytesPerArgument));
     if (bytes > kMaxBytes) {
       fail_usage("the tools have too many optional parameters for this model's format of calls");
     }
@@ -138,24 +140,32 @@ Format raw_string(const Format& schema, const CallSyntax& syntax) {
   return {{"type", "regex"}, {"pattern", pattern}};
 }
 
+Format definition_of(const Format& reference, const Format& root) {
+  return root.value(Format::json_pointer(reference["$ref"].get<std::string>().substr(1)), Format::object());
+}
+
+Format listed_values(const Format& schema) {
+  return schema.contains("const") ? Format::array({schema["const"]}) : schema.value("enum", Format::array());
+}
+
+bool takes_json_strings(const CallSyntax& syntax) {
+  return syntax.string_open.empty() || syntax.string_close == "'";  // as Python does
+}
+
 // Returns what follows a key. `root` has the definitions.
 Format argument_value(const Format& schema, const Format& root, const CallSyntax& syntax, int depth = 0) {
-  constexpr int kMaxDepth = 4;
   const auto as_string = [&syntax](const Format& text) {
     return sequence({spelled(syntax.string_open), text, literal(syntax.string_close)});
   };
   const auto as_json = [&](const Format& value) { return sequence({spelled(syntax.literal_open), value}); };
-  const bool takes_json_strings = syntax.string_open.empty() || syntax.string_close == "'";  // as Python does
-  if (takes_json_strings || !schema.is_object() || depth > kMaxDepth) {
+  if (takes_json_strings(syntax) || !schema.is_object() || depth > kMaxArgumentDepth) {
     return as_json(json_value(with_definitions(schema, root)));
   }
   if (schema.contains("$ref")) {
-    const Format::json_pointer place(schema["$ref"].get<std::string>().substr(1));
-    return argument_value(root.value(place, Format::object()), root, syntax, depth + 1);
+    return argument_value(definition_of(schema, root), root, syntax, depth + 1);
   }
   std::vector<Format> choices;
-  for (const Format& value :
-       schema.contains("const") ? Format::array({schema["const"]}) : schema.value("enum", Format::array())) {
+  for (const Format& value : listed_values(schema)) {
     choices.push_back(value.is_string() ? as_string(literal(value.get<std::string>())) : as_json(literal(dump_json(value))));
   }
   for (const Format& option : schema.value("anyOf", Format::array())) {
@@ -175,23 +185,81 @@ Format argument_value(const Format& schema, const Format& root, const CallSyntax
   return either(choices);
 }
 
-// Returns one or more arguments in the schema's order. Built from the last property to the first.
-Format keyword_arguments(const Format& schema, const CallSyntax& syntax) {
-  const Format required = schema.value("required", Format::array());
-  std::vector<Format> rest;    // the later arguments, each behind a separator
-  std::vector<Format> starts;  // a choice for each argument that can be the first
-  for (auto property = schema["properties"].rbegin(); property != schema["properties"].rend(); ++property) {
-    const Format argument = sequence({literal(property.key()), argument_value(property.value(), schema, syntax)});
-    const bool is_required = std::count(required.begin(), required.end(), property.key()) > 0;
-    if (is_required) {
-      starts.clear();
-    }
-    rest.insert(rest.begin(), argument);
-    starts.push_back(sequence(rest));
-    const Format behind_separator = sequence({spelled(syntax.separator), argument});
-    rest.front() = is_required ? behind_separator : maybe(behind_separator);
+// Returns Python's words for those of true, false and null that the schema allows. Many templates write these.
+Spellings python_words(const Format& schema, const Format& root, int depth = 0) {
+  if (!schema.is_object() || depth > kMaxArgumentDepth) {
+    return {};
   }
-  return either(starts);
+  if (schema.contains("$ref")) {
+    return python_words(definition_of(schema, root), root, depth + 1);
+  }
+  Spellings words;
+  for (const Format& option : schema.value("anyOf", Format::array())) {
+    std::ranges::move(python_words(option, root, depth + 1), std::back_inserter(words));
+  }
+  const Format values = listed_values(schema);
+  const Format types = schema.value("type", Format::array());
+  for (const auto& [value, word] : {std::pair(Format(true), "True"), {Format(false), "False"}, {Format(), "None"}}) {
+    const Format& allowed = values.empty() ? types : values;
+    if (std::count(allowed.begin(), allowed.end(), values.empty() ? Format(value.type_name()) : value) > 0) {
+      words.emplace_back(word);
+    }
+  }
+  return words;
+}
+
+Format keyword_argument(const std::string& key, const Format& schema, const CallSyntax& syntax) {
+  const Format& property = schema["properties"][key];
+  std::vector<Format> values = {argument_value(property, schema, syntax)};
+  if (const Spellings words = python_words(property, schema); !words.empty()) {
+    values.push_back(sequence({spelled(syntax.literal_open), spelled(words)}));
+  }
+  if (takes_json_strings(syntax) && property == Format{{"type", "string"}}) {
+    const Format in_single_quotes = {{"type", "regex"}, {"pattern", R"('([^'\\\x00-\x1f]|\\[\\'"nrt])*')"}};
+    values.push_back(sequence({spelled(syntax.literal_open), in_single_quotes}));
+  }
+  return sequence({literal(key), either(values)});
+}
+
+// Returns one or more arguments. The required ones have the schema's order, and the others may stand anywhere among them.
+Format keyword_arguments(const Format& schema, const CallSyntax& syntax) {
+  const Format names = schema.value("required", Format::array());
+  std::vector<Format> required;
+  std::vector<Format> optional;
+  for (const auto& property : schema["properties"].items()) {
+    const bool is_required = std::count(names.begin(), names.end(), property.key()) > 0;
+    (is_required ? required : optional).push_back(keyword_argument(property.key(), schema, syntax));
+  }
+  const Format separator = spelled(syntax.separator);
+  const std::size_t most = optional.size() - (required.empty() ? 1 : 0);
+  std::vector<Format> parts;
+  const auto add_optional = [&](const Format& argument) {
+    if (most > 0) {
+      parts.push_back({{"type", "repeat"}, {"min", 0}, {"max", most}, {"content", argument}});
+    }
+  };
+  const Format further = sequence({separator, either(optional)});
+  if (!required.empty()) {
+    add_optional(sequence({either(optional), separator}));
+  }
+  parts.push_back(required.empty() ? either(optional) : required.front());
+  add_optional(further);
+  for (std::size_t i = 1; i < required.size(); ++i) {
+    parts.push_back(sequence({separator, required[i]}));
+    add_optional(further);
+  }
+  return sequence(parts);
+}
+
+// For Qwen's XML, in which the backend writes a string without quotes.
+Format with_python_words(Format schema) {
+  const Format properties = schema.value("properties", Format::object());
+  for (const auto& property : properties.items()) {
+    if (const Spellings words = python_words(property.value(), schema); !words.empty()) {
+      schema["properties"][property.key()] = {{"anyOf", Format::array({property.value(), {{"enum", words}}})}};
+    }
+  }
+  return schema;
 }
 
 // The template puts the recipient before the channel, and the published models mostly put it behind.
@@ -271,7 +339,8 @@ Format call_body(const CallSyntax& syntax, const ToolSchema& tool) {
         {name, spelled(before_brace, tool.name), json_value(schema, syntax.quote.empty() ? "json" : "gemma"), literal(close)});
   }
   if (is_qwen_xml(syntax)) {  // more than one line break on a side would become a part of a string
-    return tag(tool.name + ">\n", json_value(schema, "qwen_xml", /*max_whitespace=*/1), close.substr(close.find('>') + 1));
+    return tag(tool.name + ">\n", json_value(with_python_words(schema), "qwen_xml", /*max_whitespace=*/1),
+               close.substr(close.find('>') + 1));
   }
   std::vector<Format> choices;
   if (!schema.value("properties", Format::object()).empty()) {
