@@ -129,13 +129,19 @@ HERMES = [
         (XLAM, {"messages": ROUND[:2], "tools": TOOLS}),
         (GLAIVE, {"system": "Help", "messages": ROUND, "tools": TOOLS}),
         ({"conversations": HERMES, "tools": json.dumps(TOOLS)}, {"system": HERMES_SYSTEM, "messages": ROUND}),
+        ({"conversations": HERMES[1:], "tools": json.dumps(TOOLS)}, {"messages": ROUND, "tools": TOOLS}),
         ({"question": [ROUND[:1]], "function": [FUNCTION], "answer": [CALL]}, {"messages": ROUND[:2], "tools": [FUNCTION]}),
         ({"question": "Why?", "history": "A cough", "answer": "Flu"}, {"messages": [user("Why?"), assistant("Flu")]}),
     ],
-    ids=["xlam", "glaive", "hermes", "bfcl", "prose_history"],
+    ids=["xlam", "glaive", "hermes", "tagged_calls", "bfcl", "prose_history"],
 )
 def test_a_layout_equals_its_openai_form(work, record, openai):
     assert shown(inspect(work, [record], QWEN)) == shown(inspect(work, [openai], QWEN))
+
+
+def test_a_tagged_call_is_trained_in_the_models_format(work):
+    template = QWEN.replace("qwen2_5", "qwen3_5_nothink")
+    assert "<function=tide>" in shown(inspect(work, [{"conversations": HERMES[1:], "tools": TOOLS}], template))
 
 
 @pytest.mark.core

@@ -3,6 +3,8 @@
 #include "rhea/chat/messages.h"
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/chat/normalize/normalize_message.h"
+#include "rhea/chat/thought_marks.h"
+#include "rhea/chat/tool_calls.h"
 #include "rhea/core/lower_case.h"
 #include "rhea/core/text.h"
 #include "rhea/data/sample_formats/record_fields.h"
@@ -183,6 +185,24 @@ std::vector<jinja::Value> unwrapped_results(const jinja::Value& message) {
   return results;
 }
 
+// Data that was prepared for Qwen has its calls as text, which another family writes otherwise.
+jinja::Value with_tagged_calls(const jinja::Value& message) {
+  const std::string_view text = string_field(message, "content");
+  const std::string_view said = text.substr(reasoning_length(text));
+  const bool has_tag = is_assistant(message) && !get_field(message, "tool_calls").truth() && said.find(kHermesOpen) != said.npos;
+  const ToolCallResponse read = (has_tag ? read_tool_calls(said) : std::nullopt).value_or(ToolCallResponse());
+  if (read.calls.empty()) {
+    return message;
+  }
+  std::vector<jinja::Value> calls;
+  calls.reserve(read.calls.size());
+  for (const ToolCall& call : read.calls) {
+    calls.push_back(make_tool_call({}, call.name, call.arguments));
+  }
+  const std::string content = fmt::format("{}{}", text.substr(0, text.size() - said.size()), trimmed(read.content));
+  return with_field(with_field(message, "content", content), "tool_calls", jinja::Value::list(std::move(calls)));
+}
+
 jinja::Value nested_function(const jinja::Value& tool) {
   const bool is_anthropic = !get_field(tool, "input_schema").is_none();
   const bool is_flat = string_field(tool, "type") == "function" && !string_field(tool, "name").empty();
@@ -213,7 +233,8 @@ void convert_tool_conventions(ChatRecord& chat, bool may_list_calls) {
     chat.messages.back() = with_listed_calls(chat.messages.back());
   }
   for (const jinja::Value& message : std::exchange(chat.messages, {})) {
-    std::ranges::move(unwrapped_results(message), std::back_inserter(chat.messages));
+    std::ranges::move(unwrapped_results(chat.tools.truth() ? with_tagged_calls(message) : message),
+                      std::back_inserter(chat.messages));
   }
 }
 
