@@ -67,6 +67,9 @@ ThinkingSupport thinking_support(const ChatTemplate& chat) {
   };
   const std::string on = prompt_with(true);
   const std::string off = prompt_with(false);
+  if (on == off && !own_thinking_switch(chat).empty()) {
+    return ThinkingSupport::kOffByDefault;
+  }
   if (on == off) {
     return trimmed(on).ends_with(kThinkOpen) ? ThinkingSupport::kOnByDefault : ThinkingSupport::kNone;
   }

@@ -1,6 +1,7 @@
 // Reads from the tools' schemas which types their parameters take.
 #include "rhea/chat/tool_calls.h"
 #include "rhea/core/json_view.h"
+#include "rhea/core/lower_case.h"
 
 #include <algorithm>
 #include <array>
@@ -41,7 +42,8 @@ struct SchemaWalk {
     }
     for (const JsonView& type : listed(member_of(schema, "type"))) {
       if (type.is_string()) {
-        types.insert({std::string(type.string()), std::string(type.string() == "number" ? "integer" : type.string())});
+        const std::string name = lower_case(std::string(type.string()));  // Gemini writes capitals
+        types.insert({name, name == "number" ? "integer" : name});
       }
     }
     for (const char* keyword : {"enum", "const"}) {

@@ -289,6 +289,7 @@ TEST(ResponseFormat, ReasoningIsAskedForByTheTemplatesOwnSwitch) {
 {%- if add_generation_prompt %}<assistant>{{ '<think>' if thinking else '</think>' }}{% endif %})";
   EXPECT_EQ(examples_of(by_flag, "true", chat).at(0), "<user>Tide?<assistant><think>Hm.</think>High.</s>");
   EXPECT_EQ(examples_of(by_flag, "false", chat).at(0), "<user>Tide?<assistant></think>High.</s>");
+  EXPECT_EQ(thinking_support({"own.jinja", by_flag}), ThinkingSupport::kOffByDefault);  // so dataset.thinking=auto decides
   const std::string by_effort = R"({{ reasoning_effort | default('none') }}
 {%- for m in messages %}<{{ m.role }}>{{ m.content }}</s>{% endfor %}{{ '<assistant>' if add_generation_prompt }})";
   EXPECT_TRUE(examples_of(by_effort, "true", chat).at(0).starts_with("high<user>"));

@@ -75,6 +75,7 @@ TEST(ToolCallFormats, AValueTakesAnyTypeThatItsSchemaAllows) {
   const std::string one_or_more = R"({"anyOf": [{"type": "string"}, {"type": "array", "items": {"type": "string"}}]})";
   EXPECT_EQ(value_of(R"(["x", "y"])", one_or_more), R"({"a":["x","y"]})");
   EXPECT_EQ(value_of("5", one_or_more), R"({"a":"5"})");
+  EXPECT_EQ(value_of("5", R"({"type": "STRING"})"), R"({"a":"5"})");
   EXPECT_EQ(value_of("5", R"({"type": ["string", "integer"]})"), R"({"a":5})");
   EXPECT_EQ(value_of("2.5", R"({"type": ["string", "integer"]})"), R"({"a":"2.5"})");
   EXPECT_EQ(value_of("False", R"({"enum": ["auto", false]})"), R"({"a":false})");
