@@ -179,17 +179,5 @@ TEST_F(XlsxFile, TheLikeliestVisibleSheetIsRead) {
   EXPECT_SAYS(read("F"), "there is no sheet");
 }
 
-TEST_F(XlsxFile, OfSheetsNamedAsSplitsThatForTrainingIsRead) {
-  const std::string header = row({"prompt", "response"});
-  set_sheet("Test", header + row({"a", "1"}));
-  set_sheet("validation", header + row({"b", "2"}));
-  EXPECT_SAYS(read(), "Choose one with dataset.subset");
-  set_sheet("Train", header + row({"c", "3"}));
-  EXPECT_EQ(read(), "c,3");
-  EXPECT_EQ(read("Test"), "a,1");
-  set_sheet("More", header + row({"d", "4"}));
-  EXPECT_SAYS(read(), "Choose one with dataset.subset");
-}
-
 }  // namespace
 }  // namespace rhea::test

@@ -6,7 +6,6 @@
 #include "rhea/data/readers/record_formats.h"
 #include "rhea/data/readers/tables/table_reader.h"
 #include "rhea/data/readers/tables/xlsx_edit.h"
-#include "rhea/hub/split_names.h"
 #include "rhea/tokenizers/text/pattern.h"
 
 #include <fmt/format.h>
@@ -567,11 +566,6 @@ SheetSurvey survey_sheets(const std::shared_ptr<const Workbook>& book, std::span
   }
   if (!ranked.empty()) {
     sheets.likeliest = ranked.rbegin()->second;
-  }
-  // As among the files of a folder, the default of several splits is that for training.
-  const auto split_of_sheet = [](const std::string& name) { return split_keyword(lower_case(name)); };
-  if (sheets.likeliest.size() > 1 && std::ranges::count(sheets.likeliest, "", split_of_sheet) == 0) {
-    std::erase_if(sheets.likeliest, [&](const std::string& name) { return split_of_sheet(name) != "train"; });
   }
   return sheets;
 }
