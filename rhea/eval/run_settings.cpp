@@ -1,7 +1,10 @@
 #include "rhea/eval/run_settings.h"
 
 #include "rhea/core/error.h"
+#include "rhea/core/failure.h"
 #include "rhea/core/log.h"
+#include "rhea/data/sample_formats/chat_record.h"
+#include "rhea/data/split_column.h"
 #include "rhea/data/survey.h"
 #include "rhea/data/table/file_columns.h"
 #include "rhea/data/table/table_dataset.h"
@@ -57,6 +60,27 @@ bool is_table_of(const DatasetConfig& trained, const DatasetConfig& given) {
     return false;
   }
   return is_table(given) ? names_table_columns(given, *table) : has_table_columns(given, *table);
+}
+
+// Tells how the first record reads as a chat, where its choices are, and whether its answer is a text. Empty without choices.
+std::string quiz_layout(const DatasetConfig& dataset, const ChatRecordReader& reader) {
+  std::string layout;
+  visit_stored_records(dataset_files(dataset, dataset.path), [&](const JsonView& record) {
+    if (const auto schema = reader.find_schema(record); schema && !choice_fields(record).empty()) {
+      const auto answer = record.find(schema->response);
+      layout = fmt::format("{} {} {}", describe_schema(*schema), choice_fields(record), answer && answer->is_string());
+    }
+    return false;
+  });
+  return layout;
+}
+
+// Tells whether the run has learned to write the answers of such records, which are then no multiple choice.
+bool writes_answers_of(const Description& run, const DatasetConfig& given) {
+  const auto read = [&run](const DatasetConfig& data) { return quiz_layout(data, ChatRecordReader(run.dataset.column_map)); };
+  std::string own;
+  failure_of([&] { own = run.is_finetune() && has_local_records(run.dataset) ? read(run.dataset) : ""; });
+  return is_table_of(run.dataset, given) || (!own.empty() && given.column_map.empty() && own == read(given));
 }
 
 // Several models may read different ones of the inputs that are named.
@@ -189,8 +213,9 @@ std::optional<EvalConfig> config_of_run(const std::string& run, const Descriptio
 // Each run gets the prompts of its own training, and other models those of the first run. Rewards subtract two models'
 // log-probs, so all read preference pairs alike.
 std::vector<EvalConfig> config_of_each_model(EvalConfig config, const std::vector<Description>& descriptions) {
-  const auto reads_table = [&](const Description& trained) { return is_table_of(trained.dataset, config.dataset); };
-  if (has_task_templates(config) || std::ranges::none_of(descriptions, reads_table)) {
+  const auto is_own_task = [&](const Description& run) { return writes_answers_of(run, config.dataset); };
+  const bool names_choices = !config.task.choices.empty() || !config.task.answer.empty();
+  if (has_task_templates(config) || names_choices || std::ranges::none_of(descriptions, is_own_task)) {
     config.task = with_detected_choices(config.dataset, config.task);
   }
   std::vector<std::optional<EvalConfig>> own;
