@@ -338,7 +338,7 @@ fs::path claim_numbered_folder() {
   }
 }
 
-// Each file that is read must have rows of the split.
+// Each file that is read must have rows of the split. Only one that the user did not name is left out instead.
 void choose_test_rows(const SplitColumn& column, DatasetConfig& dataset) {
   std::string split;
   std::vector<std::string> paths;
@@ -355,7 +355,7 @@ void choose_test_rows(const SplitColumn& column, DatasetConfig& dataset) {
   }
   log_info("scoring the rows whose split is {:?}", split);
   dataset.split = split;
-  if (paths.size() < column.size() || fs::is_directory(dataset.path.front())) {
+  if (dataset.path.size() == 1 && fs::is_directory(dataset.path.front())) {
     dataset.path = std::move(paths);
   }
 }
