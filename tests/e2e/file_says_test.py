@@ -107,15 +107,23 @@ def test_a_missing_value_is_no_response():
         {"question": "Who?", "passage": "NEEDED, yes"},
         {"question": "Which?", "choices": ["NEEDED", "yes"]},
         {"question": "Which?", "A": "NEEDED", "B": "yes"},
+        {"example_id": "7", "article": "NEEDED", "question": "Which?", "options": ["no", "yes"]},
     ],
 )
 def test_a_part_of_the_question_is_not_dropped(fields):
     data = write("rows.jsonl", [fields | {"answer": "yes"}] * 4)
     refusal = inspect(data, check=False)
     require_error(refusal, "the model would not see")
-    shown, left_out = re.search(r"too, add (.*)\. To leave it out, add (\S+)", refusal.stderr).groups()
+    shown, left_out = re.search(r"too, add (.*?)(?: \(.*\))?\. To leave it out, add (\S+)", refusal.stderr).groups()
     assert "NEEDED" in inspect(data, *shown.split()).stdout
     assert "NEEDED" not in inspect(data, left_out).stdout
+
+
+def test_advice_keeps_nested_choices():
+    row = {"id": "7", "question": "Which?", "choices": {"text": ["NEEDED", "no"], "label": ["A", "B"]}, "answerKey": "A"}
+    data = write("arc.jsonl", [row] * 4)
+    require_error(inspect(data, check=False), "dataset.inputs=question,choices dataset.outputs=answerKey")
+    assert "NEEDED" in inspect(data, "dataset.inputs=question,choices", "dataset.outputs=answerKey").stdout
 
 
 def test_a_field_that_repeats_the_question_is_no_part_of_it():
@@ -123,10 +131,14 @@ def test_a_field_that_repeats_the_question_is_no_part_of_it():
     assert "1 or 2" in inspect(write("alpaca.jsonl", [row | {"text": "Task: Add\n1 or 2\nResponse: 3"}] * 4)).stdout
 
 
-def test_trained_questions_get_no_verdict_as_multiple_choice():
+def test_a_quiz_is_scored_as_it_was_trained():
     data = write("quiz.csv", [{"question": f"{i}?", "A": "cat", "B": "dog", "answer": "AB"[i % 2]} for i in range(8)])
     train("run", "base", data, "dataset.column_map=prompt=question", "training.steps=1", "validation.enable=false")
-    assert "scored as training data" in rhea("eval", "run", data).stderr
+    log = rhea("eval", "run", data, "eval.max_new_tokens=2").stderr
+    assert "scored as training data" in log and "detected multiple choice" not in log
+    assert "scored as training data" in rhea("eval", "run", data, "task.answer={{ answer }}").stderr
+    other = write("mmlu.jsonl", [{"question": f"{i}?", "choices": ["hen", "ox"], "answer": i % 2} for i in range(4)])
+    assert "detected multiple choice" in rhea("eval", "run", other).stderr
 
 
 def test_a_list_of_texts_needs_its_meaning():

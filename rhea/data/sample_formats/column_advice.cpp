@@ -76,7 +76,8 @@ std::string pair_advice(std::vector<std::string_view> columns, const ColumnMap& 
 // A table has its inputs on the left. Its outputs begin at the first name of a target, or else after its last text.
 std::string table_advice(const JsonView& record, const std::vector<std::string_view>& columns) {
   const auto is_text = [&](std::string_view name) {
-    return response_score(name) <= 0 && (response_score(name) < 0 || std::ranges::count(field_text(record, name), ' ') > 1);
+    const bool is_long = record[name].is_array() || std::ranges::count(field_text(record, name), ' ') > 1;
+    return response_score(name) < 0 || (response_score(name) == 0 && is_long);
   };
   const auto is_target = [](std::string_view name) { return response_score(name) > 0; };
   auto first_output = std::ranges::find_if(columns, is_target);
@@ -240,8 +241,8 @@ std::string column_map_advice(const JsonView& record, const ColumnMap& columns, 
     if ((field.is_array() || field.is_object()) && response_score(name) == 2) {
       return nested_response_advice(record, columns, name);
     }
-    const bool is_target_list = is_list_response(record, name) && response_score(name) > 0;
-    const bool is_cell = (!field.is_array() && !field.is_object()) || is_target_list || is_list_prompt(record, name);
+    const bool is_value_list = (is_list_response(record, name) && response_score(name) > 0) || is_list_prompt(record, name);
+    const bool is_cell = offers_text || is_value_list || (!field.is_array() && !field.is_object());  // a table reads any value
     const bool describes_prediction = std::ranges::count(prediction_columns(record), name) > 0;
     if (is_cell && !holds_media(field) && !describes_prediction && !is_metadata_field(name) && name != "system" &&
         name != "rejected") {

@@ -6,6 +6,7 @@
 #include "rhea/core/log.h"
 #include "rhea/core/text.h"
 #include "rhea/data/readers/field_names.h"
+#include "rhea/data/readers/split_records.h"
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/sample_formats/build_format.h"
 #include "rhea/data/sample_formats/chat_record.h"
@@ -71,9 +72,14 @@ std::vector<std::string> unread_fields(const JsonView& record, const ChatSchema&
     const std::vector<std::string> items = text_list(field_at(record, field));
     return items.empty() ? is_seen(field_text(record, field)) : std::ranges::all_of(items, is_seen);
   };
-  std::vector<std::string> unread = choice_fields(record);
-  if (std::ranges::all_of(unread, is_shown)) {
-    unread.clear();
+  std::vector<std::string> unread;
+  if (!std::ranges::all_of(choice_fields(record), is_shown)) {  // what they are about may have any name
+    for (const std::string_view name : record.names()) {
+      if (!schema.uses(name) && !is_metadata_field(name) && name != kSplitColumn) {
+        unread.emplace_back(name);
+      }
+    }
+    return unread;
   }
   for (const std::string_view name : record.names()) {
     const std::string text = may_hold_question(record, name) && !schema.uses(name) ? field_text(record, name) : "";
@@ -91,7 +97,7 @@ std::string unread_question_error(const JsonView& record, const ChatSchema& sche
   inputs.insert(inputs.end(), unread.begin(), unread.end());
   std::string remedy = "join these fields in one";
   if (takes_tables && (inputs.size() > 2 || !choice_fields(record).empty())) {
-    remedy = fmt::format("add {} {}", columns_setting("dataset.inputs", inputs),
+    remedy = fmt::format("add {} {} (without any input that gives the answer away)", columns_setting("dataset.inputs", inputs),
                          columns_setting("dataset.outputs", std::array{schema.response}));
   } else if (inputs.size() == 2) {
     remedy = "add " + map.setting_with({{"input", unread.front()}});
