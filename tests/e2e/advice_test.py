@@ -117,10 +117,6 @@ def test_advice_on_logs_and_media(tmp_path):
     follow(tmp_path, [written], {"as plain text": "Human: Tea?"})
     table = write(tmp_path, "d.csv", "scan,title,text,label\na.png,Hi,Tea?,Yes.\n")
     follow(tmp_path, [table], {"respond to": "user\ntitle: Hi\ntext: Tea?"})
-    orders = write(tmp_path, "j.csv", "ticket,response,status\nTea?,Yes.,open\nMilk?,No.,failed\n")
-    refusal = run(tmp_path, "data inspect", orders, "dataset.inputs=ticket", "dataset.outputs=response", check=False)
-    for after, documents in ("skip such rows", 1), ("keep them", 2):
-        assert f"documents   {documents}\n" in run(tmp_path, "data inspect", orders, *advised(refusal, after)).stdout
 
 
 def test_advice_of_predict(tmp_path):

@@ -69,7 +69,7 @@ def test_a_status_means_the_same_however_the_columns_are_named(tmp_path, setting
         return write(tmp_path, name, as_csv([["prompt", "response", "status"], *([f"Q {s}", "Yes.", s] for s in statuses)]))
 
     inspect(tmp_path, 1, log("calls.csv", "ok", "error", "errored"), *settings)
-    refusal = run(tmp_path, "data inspect", log("orders.csv", "shipped", "cancelled"), *settings, check=False)
+    refusal = run(tmp_path, "data inspect", log("orders.csv", "shipped", "failed"), *settings, check=False)
     assert refusal.returncode == 2 and "or is only data" in refusal.stderr
 
 
@@ -129,8 +129,11 @@ def test_a_flat_log_loses_its_failed_calls(tmp_path):
 
 
 def test_a_text_in_error_may_be_data(tmp_path):
-    data = write(tmp_path, "a.csv", "question,error,answer,status\nA?,,a,Cancelled\nB?,TypeError: x,b,Closed\n")
-    inspect(tmp_path, 2, data, "dataset.inputs=question", "dataset.outputs=answer")
+    for output in "answer", "response":
+        data = write(tmp_path, "a.csv", f"question,error,{output},status\nA?,,a,Cancelled\nB?,TypeError: x,b,Closed\n")
+        inspect(tmp_path, 2, data, "dataset.inputs=question,error", f"dataset.outputs={output}")
+        refusal = run(tmp_path, "data inspect", data, "dataset.inputs=question", f"dataset.outputs={output}", check=False)
+        assert refusal.returncode == 2 and "or is only data" in refusal.stderr
     data = write(tmp_path, "b.csv", "question,error,answer\nA?,,a\nB?,TypeError: x,b\n")
     refusal = run(tmp_path, "data inspect", data, check=False)
     assert refusal.returncode == 2 and "dataset.column_map=mark=error" in refusal.stderr

@@ -34,26 +34,6 @@ std::string describe_table_layout(TableSpec spec) {
   return table_spec_json(spec) + (reads_predictions ? " or predictions" : "");
 }
 
-// `named` are the inputs and then the response. A ticket may be cancelled or quote an error, so such a mark is data unless it
-// says "failed" or the columns are named as those of a call.
-std::string failure_of_row(const JsonView& record, const std::vector<std::string>& named, std::vector<std::string> unused) {
-  constexpr auto kCallNames = std::to_array<std::string_view>({"prompt", "response", "completion", "output"});
-  const bool may_be_call =
-      std::ranges::any_of(named, [&](const std::string& name) { return is_one_of_fields(name, kCallNames); });
-  std::erase_if(unused, [&](const std::string& name) {
-    return !may_be_call && is_unclear_mark(record, name) && !is_spelling_of(field_text(record, name), {"failed", "failure"});
-  });
-  if (const auto mark = std::ranges::find_if(unused, std::bind_front(is_unclear_mark, record));
-      mark != unused.end() && named.size() == 2) {
-    const ColumnMap map(std::vector{"prompt=" + named.front(), "response=" + named.back()});
-    fail_usage(
-        "{}: {:?} says that the call has failed, or is only data. In place of dataset.inputs and dataset.outputs, skip such rows "
-        "with {}, or keep them with {}",
-        record.file(), *mark, map.setting_with({{"mark", *mark}}), map.setting_with({{"mark", ""}}));
-  }
-  return failure_defect(record, unused);
-}
-
 }  // namespace
 
 std::string mark_of_row(const JsonView& record, std::vector<std::string> inputs, std::span<const std::string> outputs) {
@@ -72,8 +52,11 @@ std::string mark_of_row(const JsonView& record, std::vector<std::string> inputs,
   // Beside a response, the marks count as in a chat. Beside other outputs, a status is about the row's subject.
   const bool has_response =
       outputs.size() == 1 && is_one_of_fields(outputs.front(), kResponseNames) && !field_text(record, outputs.front()).empty();
-  const std::vector<std::string> unused = other_columns(record, inputs);
-  return has_response ? failure_of_row(record, inputs, unused) : ending_defect(record, unused);
+  std::vector<std::string> unused = other_columns(record, inputs);
+  std::erase_if(unused, [&](const std::string& name) {  // such a call leaves no response, but such a ticket does
+    return is_spelling_of(name, {"status"}) && is_spelling_of(field_text(record, name), {"cancelled", "canceled", "expired"});
+  });
+  return has_response ? failure_defect(record, unused) : ending_defect(record, unused);
 }
 
 TableFormat::TableFormat(TableSpec spec, const TableSpec& in_file, ChatRenderer renderer)
