@@ -22,11 +22,24 @@ bool is_part_of_model(const std::string& name) {
          name.ends_with(".safetensors");
 }
 
+// The splits of a dataset may be subfolders, but so are the steps of a checkpoint folder.
+bool has_data_subfolders(const std::filesystem::path& folder, std::vector<std::string> names) {
+  std::error_code ignored;
+  std::erase_if(names, [&](const std::string& name) {
+    return name.starts_with('.') || !std::filesystem::is_directory(folder / name, ignored);
+  });
+  const auto holds_model = [&](const std::string& name) {
+    return std::ranges::any_of(names_in(folder / name), is_part_of_model);
+  };
+  return !names.empty() && std::ranges::none_of(names, holds_model);
+}
+
 bool is_data_folder(const std::string& folder) {
   const std::vector<std::string> names = names_in(folder);
   const auto is_data = [](const std::string& name) { return has_data_format(name); };
   const bool is_earlier_result = std::ranges::count(names, "result.json") > 0 && std::ranges::count(names, "model") > 0;
-  return std::ranges::any_of(names, is_data) && std::ranges::none_of(names, is_part_of_model) && !is_earlier_result;
+  return std::ranges::none_of(names, is_part_of_model) && !is_earlier_result &&
+         (std::ranges::any_of(names, is_data) || has_data_subfolders(folder, names));
 }
 
 // Returns the place of the first argument from `place` on that does not belong to --config or --verbose.

@@ -59,6 +59,19 @@ def test_eval_scores_the_test_rows(mark, arguments):
     assert [example["prompt"] for example in read_lines("scores/examples.jsonl")] == [f"TESTROW {i}" for i in range(4)]
 
 
+def test_eval_drops_no_named_file():
+    write("all.csv", rows("TRAINROW", 6, "train") + rows("TESTROW", 4, "test"), "split")
+    write("more.csv", rows("EXTRAROW", 2))
+    require_error(rhea("eval", "base", "all.csv,more.csv", *COLUMNS, check=False), "more.csv: no sheet")
+
+
+def test_eval_takes_a_folder_of_subfolders_as_data():
+    write("d/train/part.csv", rows("TRAINROW", 6))
+    write("d/test/part.csv", rows("TESTROW", 4))
+    rhea("eval", "base", "d", *COLUMNS, "eval.output=scores", "eval.max_new_tokens=4")
+    assert [example["prompt"] for example in read_lines("scores/examples.jsonl")] == [f"TESTROW {i}" for i in range(4)]
+
+
 def test_the_column_holds_in_a_named_sheet():
     book = openpyxl.Workbook()
     for sheet, table in (book.active, rows("OTHERROW", 40, "train")), (book.create_sheet("Data"), MARKED):
