@@ -1,6 +1,7 @@
 #include "rhea/pretrained/recorded_prompt.h"
 
 #include "rhea/chat/find_template.h"
+#include "rhea/chat/harmony.h"
 #include "rhea/chat/prompt_settings.h"
 #include "rhea/chat/thinking.h"
 #include "rhea/config/finetune_config.h"
@@ -177,7 +178,12 @@ std::string trained_thinking(const DatasetConfig& dataset, const Tokenizer& toke
   std::string mode = choose_thinking(dataset, tokenizer);
   if (mode == kThinkingOfTemplate) {  // llama.cpp would not apply a template's default of no thinking
     const ChatTemplate chat = find_chat_template(dataset.chat_template, tokenizer.file(), "dataset.chat_template");
-    return thinking_support(chat) == ThinkingSupport::kOffByDefault ? kThinkingOff : mode;
+    if (thinking_support(chat) == ThinkingSupport::kOffByDefault) {
+      return kThinkingOff;
+    }
+    // Where the template has no switch, only this tells a grammar that the model has learned to reason.
+    const bool may_learn = dataset.thinking == "auto" && dataset.format != "prompt" && !harmony::is_template(chat.source());
+    return may_learn && has_reasoning_traces(dataset, tokenizer, kThinkingOn) ? kThinkingOn : mode;
   }
   if (mode != kThinkingVerbatim) {
     return mode;

@@ -55,6 +55,12 @@ def test_gemma_4_names_results_without_ids_and_does_not_think_beside_a_call():
     assert "Let me look" not in shown.stdout and "text beside a tool call" in shown.stderr
 
 
+def test_a_run_records_that_it_reasons_where_the_template_has_no_switch():
+    use_template("qwen2_5")
+    write_records("data.jsonl", [chat("tea", 1)])
+    assert "thinking is on" in rhea("finetune", "base", "data.jsonl", "training.steps=1", "validation.enable=false").stderr
+
+
 def test_reasoning_may_begin_late():
     plain = [{"prompt": f"{i}?", "response": "Yes."} for i in range(600)]
     assert "THOUGHT0" in inspect([*plain, chat("late", 1)]).stdout
