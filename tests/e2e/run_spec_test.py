@@ -68,7 +68,7 @@ def test_the_table_and_the_saved_run_are_read_once(tmp_path):
     assert opened["t.csv"] == 2  # the survey and the tokenizer
     other = write_tickets("other.csv", range(900, 920))
     opened = opened_files(tmp_path / "log", "eval", "traced", f"dataset.path={other}", f"eval.output={tmp_path}/scores")
-    assert opened["other.csv"] <= 4  # and two looks at its first rows
+    assert opened["other.csv"] <= 5  # and three looks at its first rows, one of them for a column "split"
     opened = opened_files(tmp_path / "log", "resume", "traced", "dataset.epochs=2")
     for name in "config.toml", "run_spec.json":
         assert opened[f"traced/{name}"] == 2  # parsed once, and kept as it is in case the resume is rejected

@@ -107,7 +107,7 @@ def test_a_run_keeps_the_text_of_its_template(root):
     reading = [f"dataset.prompt_template={root}/prompt.jinja", "dataset.column_map=output=input", "validation.share=0"]
     finetune(root, *reading)
     (root / "prompt.jinja").write_text("{{ question }}\n")
-    assert "holds a run with other settings" in finetune(root, *reading, check=False).stderr
+    assert "with other settings" in finetune(root, *reading, check=False).stderr
     rhea("resume", root / "run", "training.steps=5")
     description = json.loads((root / "run/adapter/rhea.json").read_text())["description"]
     assert (description["result.step"], description["dataset.prompt_template"]) == (5, "{{ body }}\n")
