@@ -375,7 +375,7 @@ EvalConfig on_test_split(EvalConfig config) {
     failure_of(
         [&] { has_files = std::ranges::all_of(data.path, is_folder) && dataset_files(data, data.path).front().sheet != "test"; });
     if (has_files) {
-      config.dataset = data;
+      config.dataset = std::move(data);
       return config;
     }
     data.split.clear();

@@ -66,6 +66,8 @@ def test_eval_drops_no_named_file():
 
 
 def test_eval_takes_a_folder_of_subfolders_as_data():
+    for split in "train", "test":
+        Path("d", split).mkdir(parents=True)
     write("d/train/part.csv", rows("TRAINROW", 6))
     write("d/test/part.csv", rows("TESTROW", 4))
     rhea("eval", "base", "d", *COLUMNS, "eval.output=scores", "eval.max_new_tokens=4")

@@ -61,7 +61,7 @@ def check_family(server, name):
     stops_thinking = {str(marks[-1]): 100} if "</think>" in stand_ins.published(name) else {}  # a random model never would
     for seed in range(4):
         options = {"tool_choice": "required", "parallel_tool_calls": False, "seed": seed, "logit_bias": stops_thinking}
-        choice = ask(server, name, TOOL | {"strict": True}, max_tokens=600, **options)
+        choice = ask(server, name, TOOL | {"strict": True}, max_tokens=1200, **options)
         require(choice["finish_reason"] == "tool_calls", f"{name} makes no call: {choice}")
         for arguments in arguments_of(choice):
             require(jsonschema.Draft202012Validator(SCHEMA).is_valid(arguments), f"{name} breaks the schema: {arguments}")

@@ -232,6 +232,7 @@ std::string column_map_advice(const JsonView& record, const ColumnMap& columns, 
   if (match_field(record, "preferred_output") && match_field(record, "non_preferred_output")) {
     return ". These are preference pairs: use rhea dpo";
   }
+  const bool may_be_table = offers_text && record.names().size() > 2;  // which reads any value
   std::vector<std::string_view> cells;
   for (const auto& [name, field] : record.fields()) {
     if (name != "rejected" && holds_messages(field)) {
@@ -242,7 +243,7 @@ std::string column_map_advice(const JsonView& record, const ColumnMap& columns, 
       return nested_response_advice(record, columns, name);
     }
     const bool is_value_list = (is_list_response(record, name) && response_score(name) > 0) || is_list_prompt(record, name);
-    const bool is_cell = offers_text || is_value_list || (!field.is_array() && !field.is_object());  // a table reads any value
+    const bool is_cell = may_be_table || is_value_list || (!field.is_array() && !field.is_object());
     const bool describes_prediction = std::ranges::count(prediction_columns(record), name) > 0;
     if (is_cell && !holds_media(field) && !describes_prediction && !is_metadata_field(name) && name != "system" &&
         name != "rejected") {
