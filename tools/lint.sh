@@ -18,7 +18,7 @@ checked_files() {
 }
 
 # All files of this commit have passed clang-tidy. To advance it, run --tidy-all.
-tidy_commit=51dfebe7
+tidy_commit=25d872ab
 
 changed_sources() {
   if git cat-file -e "$tidy_commit" 2>/dev/null; then
