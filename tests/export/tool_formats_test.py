@@ -61,7 +61,7 @@ def check_family(server, name):
     stops_thinking = {str(marks[-1]): 100} if "</think>" in stand_ins.published(name) else {}  # a random model never would
     for seed in range(4):
         options = {"tool_choice": "required", "parallel_tool_calls": False, "seed": seed, "logit_bias": stops_thinking}
-        choice = ask(server, name, TOOL | {"strict": True}, max_tokens=1200, **options)
+        choice = ask(server, name, TOOL | {"strict": True}, max_tokens=1800, **options)
         require(choice["finish_reason"] == "tool_calls", f"{name} makes no call: {choice}")
         for arguments in arguments_of(choice):
             require(jsonschema.Draft202012Validator(SCHEMA).is_valid(arguments), f"{name} breaks the schema: {arguments}")
@@ -84,6 +84,8 @@ def server():
     with scratch() as folder:
         for name in TEMPLATES:
             stand_ins.write_stand_in(stand_ins.published(name), pathlib.Path(folder) / name)
+            config = pathlib.Path(folder) / name / "config.json"  # a random model repeats optional arguments up to their limit
+            config.write_text(json.dumps(json.loads(config.read_text()) | {"max_position_embeddings": 4096}))
         with serve(*TEMPLATES, cwd=folder) as started:
             yield started
 
