@@ -358,7 +358,7 @@ Provenance plan_finetune(const FinetuneConfig& config, const RunFolder& folder, 
   const UsedTokens used = find_added_tokens(dataset, tokenizer);
   keep_response_tokens(config, used, tokenizer, base, folder.start().resumes);
   record_prompt_settings(config.dataset, dataset, tokenizer, base);
-  if (config.dataset.thinking == "auto" && (base.thinking == kThinkingOn || base.thinking == kThinkingOff)) {
+  if (config.dataset.thinking == "auto") {
     folder.spec().data.thinking = base.thinking == kThinkingOn ? ThinkingChoice::kOn : ThinkingChoice::kOff;
   }
   const std::string data = fmt::format("{:016x}", hash_of_tokens(dataset.corpora) ^ hash_of_encoder(config, base));

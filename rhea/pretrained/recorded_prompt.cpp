@@ -99,6 +99,11 @@ ThinkingChoice saved_thinking(const DatasetConfig& dataset) {
   }
 }
 
+bool learns_to_reason(const DatasetConfig& dataset, const Tokenizer& tokenizer) {
+  const ThinkingChoice saved = saved_thinking(dataset);
+  return saved == ThinkingChoice::kOpen ? has_reasoning_traces(dataset, tokenizer, kThinkingOn) : saved == ThinkingChoice::kOn;
+}
+
 // With default tools, the default template and "tool_use" become the same one, which is made of both.
 ChatTemplate template_to_set(const TemplateSources& sources, const std::string& name, const PromptSettings& settings) {
   const bool has_both = sources.contains("default") && sources.contains("tool_use");
@@ -161,11 +166,8 @@ std::string choose_thinking(const DatasetConfig& dataset, const Tokenizer& token
   if (support == ThinkingSupport::kNone) {
     return kThinkingOfTemplate;
   }
-  if (const ThinkingChoice saved = saved_thinking(dataset); saved != ThinkingChoice::kOpen) {
-    return saved == ThinkingChoice::kOn ? kThinkingOn : kThinkingOff;
-  }
-  if (dataset.format != "prompt") {
-    return has_reasoning_traces(dataset, tokenizer, kThinkingOn) ? kThinkingOn : kThinkingOff;
+  if (dataset.format != "prompt" || saved_thinking(dataset) != ThinkingChoice::kOpen) {
+    return learns_to_reason(dataset, tokenizer) ? kThinkingOn : kThinkingOff;
   }
   std::string inherited = thinking_of_model(tokenizer.file());
   if (inherited == kThinkingOn || inherited == kThinkingOff) {
@@ -183,7 +185,7 @@ std::string trained_thinking(const DatasetConfig& dataset, const Tokenizer& toke
     }
     // Where the template has no switch, only this tells a grammar that the model has learned to reason.
     const bool may_learn = dataset.thinking == "auto" && dataset.format != "prompt" && !harmony::is_template(chat.source());
-    return may_learn && has_reasoning_traces(dataset, tokenizer, kThinkingOn) ? kThinkingOn : mode;
+    return may_learn && learns_to_reason(dataset, tokenizer) ? kThinkingOn : mode;
   }
   if (mode != kThinkingVerbatim) {
     return mode;
