@@ -9,7 +9,6 @@
 #include "rhea/pretrained/gguf/gguf_model.h"
 #include "rhea/pretrained/hf/config_json.h"
 #include "rhea/pretrained/long_rope.h"
-#include "rhea/pretrained/run_checkpoint.h"
 
 #include <filesystem>
 
@@ -75,10 +74,22 @@ auto with_configured_json(const ModelConfig& model, const Use& use) {
   return use(parser.parse(place, text));
 }
 
-ModelArgs args_of_json(const PretrainConfig& config) {
+ModelOptions model_options(const ModelConfig& model, std::int64_t seq_len) {
+  ModelOptions options{.family = model.name,
+                       .flavor = model.flavor,
+                       .vocab_size = model.vocab_size,
+                       .max_seq_len = seq_len,
+                       .depth_init = model.depth_init,
+                       .qk_norm = model.qk_norm};
+  if (model.tie_embeddings != "default") {
+    options.tied = model.tie_embeddings == "true";
+  }
+  return options;
+}
+
+ModelArgs args_of_json(const ModelConfig& model, const ModelOptions& options) {
   constexpr double kBalance = 0.01;  // a published config.json turns it off, for inference
-  const ModelOptions options = model_options(config);
-  ModelArgs args = with_configured_json(config.model, read_config);
+  ModelArgs args = with_configured_json(model, read_config);
   if (options.qk_norm || options.tied) {
     fail_usage("model.config decides about QK norm and tied embeddings: leave out model.qk_norm and model.tie_embeddings");
   }
@@ -103,12 +114,17 @@ ModelArgs args_of_json(const PretrainConfig& config) {
 
 }  // namespace
 
-ModelArgs configured_model_args(const PretrainConfig& config) {
-  ModelArgs args = config.model.config.empty() ? model_args(model_options(config)) : args_of_json(config);
-  if (config.model.overrides_shape()) {
-    std::visit([&config](auto& own) { override_shape(own, config.model); }, args);
+ModelArgs configured_model_args(const ModelConfig& model, std::int64_t seq_len) {
+  const ModelOptions options = model_options(model, seq_len);
+  ModelArgs args = model.config.empty() ? model_args(options) : args_of_json(model, options);
+  if (model.overrides_shape()) {
+    std::visit([&model](auto& own) { override_shape(own, model); }, args);
   }
   return args;
+}
+
+ModelArgs configured_model_args(const PretrainConfig& config) {
+  return configured_model_args(config.model, config.training.seq_len);
 }
 
 std::string configured_json(const ModelConfig& model) {

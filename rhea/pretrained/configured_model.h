@@ -3,6 +3,7 @@
 
 #include "rhea/models/model_args.h"
 
+#include <cstdint>
 #include <string>
 
 namespace rhea {
@@ -12,6 +13,7 @@ struct PretrainConfig;
 
 // Returns the flavor or the config.json with the keys that override it, for sequences of training.seq_len tokens.
 ModelArgs configured_model_args(const PretrainConfig& config);
+ModelArgs configured_model_args(const ModelConfig& model, std::int64_t seq_len);
 
 // Returns the JSON that model.config names or is.
 std::string configured_json(const ModelConfig& model);

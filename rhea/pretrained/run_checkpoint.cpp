@@ -86,19 +86,6 @@ PretrainConfig read_run_config(const fs::path& config_toml) {
   return config;
 }
 
-ModelOptions model_options(const PretrainConfig& config) {
-  ModelOptions options{.family = config.model.name,
-                       .flavor = config.model.flavor,
-                       .vocab_size = config.model.vocab_size,
-                       .max_seq_len = config.training.seq_len,
-                       .depth_init = config.model.depth_init,
-                       .qk_norm = config.model.qk_norm};
-  if (config.model.tie_embeddings != "default") {
-    options.tied = config.model.tie_embeddings == "true";
-  }
-  return options;
-}
-
 fs::path tokenizer_of_checkpoint(const fs::path& checkpoint) {
   for (const fs::path& folder : {checkpoint, fs::canonical(checkpoint).parent_path().parent_path() / "tokenizer"}) {
     if (!tokenizer_file_in(folder).empty()) {

@@ -14,9 +14,6 @@ inline constexpr const char* kBestFolderName = "best";
 // The configuration that a run left behind, in its folder or in a checkpoint.
 PretrainConfig read_run_config(const std::filesystem::path& config_toml);
 
-// The model that [model] describes, for texts of training.seq_len tokens.
-ModelOptions model_options(const PretrainConfig& config);
-
 // The tokenizer that a checkpoint's model was trained with: in the checkpoint itself, or, of earlier versions, in its run's
 // folder. Throws Error if it is in neither.
 std::filesystem::path tokenizer_of_checkpoint(const std::filesystem::path& checkpoint);

@@ -47,9 +47,9 @@ std::unique_ptr<Model> build_plain_model(const TrainConfig& config, const Model&
   if (model.custom_builder()) {
     return model.custom_builder()();
   }
-  if (const auto* pretrain = dynamic_cast<const PretrainConfig*>(&config)) {
+  if (const ModelConfig* architecture = config.architecture()) {
     try {
-      return build_model(configured_model_args(*pretrain));
+      return build_model(configured_model_args(*architecture, config.training.seq_len));
     } catch (const UsageError&) {
       return nullptr;
     }

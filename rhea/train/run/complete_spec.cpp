@@ -36,23 +36,23 @@ void require_same_heads(const RunSpec& saved, std::int64_t heads, const std::str
 
 // Equal tensors may mean another model, and other values the same one: model.dim=0 stands for the flavor's.
 void require_matching_keys(const RunSpec& saved, const TrainConfig& config, const std::string& folder) {
-  const auto* now = dynamic_cast<const PretrainConfig*>(&config);
-  if (now == nullptr || now->model.custom || !saved.settings.contains("model.flavor")) {
+  const ModelConfig* now = config.architecture();
+  if (now == nullptr || now->custom || !saved.settings.contains("model.flavor")) {
     return;
   }
   ModelConfig model;
   read_saved_config(model, saved);
   const KeyTable saved_keys = key_table_of(model);
-  PretrainConfig before = *now;
-  copy_keys(InChild::kMustMatch, saved_keys, key_table_of(before.model), [](const Key& /*key*/) { return true; });
-  if (configured_model_args(before) != configured_model_args(*now)) {
+  ModelConfig before = *now;
+  copy_keys(InChild::kMustMatch, saved_keys, key_table_of(before), [](const Key& /*key*/) { return true; });
+  if (configured_model_args(before, config.training.seq_len) != configured_model_args(*now, config.training.seq_len)) {
     std::vector<std::string> names;
-    std::ranges::transform(differing_keys(InChild::kMustMatch, saved_keys, keys_of(*now)), std::back_inserter(names),
+    std::ranges::transform(differing_keys(InChild::kMustMatch, saved_keys, keys_of(config)), std::back_inserter(names),
                            &ChangedSetting::name);
     fail_usage("{} holds a model with another {}: keep it, or start anew in another job.dump_folder", folder,
                fmt::join(names, " and "));
   }
-  if (const ChangedSettings changes = differing_keys(InChild::kFromCheckpoint, saved_keys, keys_of(*now)); !changes.empty()) {
+  if (const ChangedSettings changes = differing_keys(InChild::kFromCheckpoint, saved_keys, keys_of(config)); !changes.empty()) {
     log_warning("the weights of {} now run with {}, and need training to adapt", folder, describe(changes));
   }
 }
