@@ -41,7 +41,7 @@ bool is_abandoned(const fs::path& unfinished) {
   return !error && now - newest > kPatience;
 }
 
-// True for NAME.tmp-HOST-PID that no living process is writing, where is_ours(NAME). Earlier versions left out the host.
+// True for NAME.tmp-HOST-PID that no living process is writing, where is_ours(NAME).
 bool is_leftover(const fs::path& folder, std::string_view name, const std::function<bool(std::string_view)>& is_ours) {
   const std::size_t dot = name.rfind(kUnfinished);
   if (dot == std::string_view::npos || !is_ours(name.substr(0, dot))) {
@@ -49,12 +49,11 @@ bool is_leftover(const fs::path& folder, std::string_view name, const std::funct
   }
   const std::string_view writer = name.substr(dot + kUnfinished.size());
   const std::size_t dash = writer.rfind('-');
-  const std::string_view digits = dash == std::string_view::npos ? writer : writer.substr(dash + 1);
-  const pid_t id = parse_number<pid_t>(digits).value_or(0);
+  const pid_t id = parse_number<pid_t>(writer.substr(dash + 1)).value_or(0);
   if (id <= 0) {
     return false;
   }
-  if (dash == std::string_view::npos || writer.substr(0, dash) != host_name()) {
+  if (writer.substr(0, dash) != host_name()) {
     return is_abandoned(folder / name);
   }
   // Our own are leftovers too: this is called when nothing is being written.
