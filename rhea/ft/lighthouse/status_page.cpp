@@ -2,11 +2,13 @@
 
 #include "rhea/core/escape_url.h"
 #include "rhea/core/escape_xml.h"
-#include "rhea/core/json_string.h"
+#include "rhea/core/json_text.h"
 
 #include <fmt/format.h>
+#include <nlohmann/json.hpp>
 
 #include <algorithm>
+#include <cmath>
 #include <ctime>
 #include <string_view>
 
@@ -73,16 +75,21 @@ std::string to_html(const LighthouseStatus& status) {
 }
 
 std::string to_json(const LighthouseStatus& status) {
-  std::string groups;
+  nlohmann::ordered_json json = {{"quorum_id", status.quorum_id},
+                                 {"quorums", status.quorums},
+                                 {"losses", status.losses},
+                                 {"reason", status.reason},
+                                 {"groups", nlohmann::ordered_json::array()}};
   for (const LighthouseStatus::Group& group : status.groups) {
-    groups += fmt::format(
-        R"({}{{"replica_id":{},"address":{},"step":{},"commit_failures":{},"heartbeat_age":{:.3f},"is_asking":{},"is_in_quorum":{}}})",
-        groups.empty() ? "" : ",", json_string(group.replica_id), json_string(group.address), group.step, group.commit_failures,
-        group.heartbeat_age, group.is_asking, group.is_in_quorum);
+    json["groups"].push_back({{"replica_id", group.replica_id},
+                              {"address", group.address},
+                              {"step", group.step},
+                              {"commit_failures", group.commit_failures},
+                              {"heartbeat_age", std::round(group.heartbeat_age * 1000) / 1000},
+                              {"is_asking", group.is_asking},
+                              {"is_in_quorum", group.is_in_quorum}});
   }
-  return fmt::format(R"({{"quorum_id":{},"quorums":{},"losses":{},"reason":{},"groups":[{}]}})", status.quorum_id, status.quorums,
-                     status.losses, json_string(status.reason), groups) +
-         "\n";
+  return dump_json(json, kNoIndent, InvalidUtf8::kReplace) + "\n";
 }
 
 std::string to_metrics(const LighthouseStatus& status) {
