@@ -2,11 +2,12 @@
 
 #include "rhea/config/spec/migrate.h"
 #include "rhea/config/spec/run_spec.h"
-#include "rhea/core/json_string.h"
+#include "rhea/core/json_text.h"
 #include "rhea/core/json_view.h"
 #include "rhea/core/text.h"
 
 #include <fmt/ranges.h>
+#include <nlohmann/json.hpp>
 
 #include <algorithm>
 #include <array>
@@ -57,62 +58,49 @@ constexpr auto enum_names(ThinkingChoice /*type*/) {
 }
 
 template <class T>
-std::string member_json(const T& value) {
-  if constexpr (std::is_same_v<T, std::string>) {
-    return json_string(value);
-  } else if constexpr (std::is_same_v<T, std::uint64_t>) {
-    return json_string(std::to_string(value));  // a hash, which a double would round
+nlohmann::ordered_json member_json(const T& value) {
+  if constexpr (std::is_same_v<T, std::uint64_t>) {
+    return std::to_string(value);  // a hash, which a double would round
   } else if constexpr (std::is_same_v<T, DataFormat>) {
-    return json_string(name_of(value));
+    return name_of(value);
   } else if constexpr (std::is_enum_v<T>) {
-    return json_string(enum_names(value).at(static_cast<std::size_t>(value)));
+    return enum_names(value).at(static_cast<std::size_t>(value));
   } else {
-    return fmt::to_string(value);
+    return value;
   }
 }
 
-std::string member_json(const std::optional<TableSpec>& table) {
-  return table ? table_spec_json(*table) : "null";
+nlohmann::ordered_json member_json(const std::optional<TableSpec>& table) {
+  return parse_ordered_json(table ? table_spec_json(*table) : "null");
 }
 
-std::string member_json(const RecordedChange& change) {
-  return fmt::format(R"({{"step": {}, "name": {}, "value": {}, "old_value": {}}})", change.step, json_string(change.name),
-                     json_string(change.value), json_string(change.old_value));
+nlohmann::ordered_json member_json(const RecordedChange& change) {
+  return {{"step", change.step}, {"name", change.name}, {"value", change.value}, {"old_value", change.old_value}};
 }
 
-std::string member_json(const DataStart& start) {
-  return fmt::format(R"({{"step": {}, "global_batch_size": {}, "is_unpacked": {}, "position": {}}})", start.step,
-                     start.global_batch_size, start.is_unpacked, start.position);
+nlohmann::ordered_json member_json(const DataStart& start) {
+  return {{"step", start.step},
+          {"global_batch_size", start.global_batch_size},
+          {"is_unpacked", start.is_unpacked},
+          {"position", parse_ordered_json(start.position)}};
 }
 
 template <class T>
-std::string member_json(const std::vector<T>& values) {
-  std::vector<std::string> items;
-  std::ranges::transform(values, std::back_inserter(items), [](const T& value) { return member_json(value); });
-  return fmt::format("[{}]", fmt::join(items, ", "));
-}
-
-std::string member_json(const std::map<std::string, std::string>& values);
-
-class SpecObject {
- public:
-  void add(std::string_view name, const auto& value) { members_.push_back(json_string(name) + ": " + member_json(value)); }
-  [[nodiscard]] std::string text() const { return fmt::format("{{\n  {}\n}}", fmt::join(members_, ",\n  ")); }
-
- private:
-  std::vector<std::string> members_;
-};
-
-std::string map_json(const auto& values) {
-  SpecObject object;
-  for (const auto& [name, value] : values) {
-    object.add(name, value);
+nlohmann::ordered_json member_json(const std::vector<T>& values) {
+  auto json = nlohmann::ordered_json::array();
+  for (const T& value : values) {
+    json.push_back(member_json(value));
   }
-  return object.text();
+  return json;
 }
 
-std::string member_json(const std::map<std::string, std::string>& values) {
-  return values.empty() ? "{}" : map_json(values);
+template <class T>
+nlohmann::ordered_json member_json(const std::map<std::string, T>& values) {
+  auto json = nlohmann::ordered_json::object();
+  for (const auto& [name, value] : values) {
+    json[name] = member_json(value);
+  }
+  return json;
 }
 
 template <class T>
@@ -172,15 +160,16 @@ void read_member(const JsonView& json, std::map<std::string, T>& values) {
 }  // namespace
 
 std::string run_spec_json(const RunSpec& spec) {
+  nlohmann::ordered_json json = {{"version", kFormatVersion}, {"derived", spec.derived}, {"architecture", spec.architecture}};
+  if (spec.bundled_configs) {
+    json["bundled_configs"] = member_json(*spec.bundled_configs);
+  }
+  json["recipe"] = spec.recipe;
+  json["changes"] = member_json(spec.changes);
+  json["data_starts"] = member_json(spec.data_starts);
   DatasetSpec members = spec.data;
-  SpecObject data;
-  visit_members(members, [&data](std::string_view name, const auto& value) { data.add(name, value); });
-  const std::string bundled =
-      spec.bundled_configs ? fmt::format("\"bundled_configs\": {},\n", map_json(*spec.bundled_configs)) : "";
-  const std::string history = fmt::format("\"recipe\": {},\n\"changes\": {},\n\"data_starts\": {},\n", json_string(spec.recipe),
-                                          member_json(spec.changes), member_json(spec.data_starts));
-  return fmt::format("{{\"version\": {},\n\"derived\": {},\n\"architecture\": {},\n{}{}\"data\": {}}}\n", kFormatVersion,
-                     map_json(spec.derived), map_json(spec.architecture), bundled, history, data.text());
+  visit_members(members, [&json](const char* name, const auto& value) { json["data"][name] = member_json(value); });
+  return dump_json(json, /*indent=*/2, InvalidUtf8::kReplace) + "\n";
 }
 
 void parse_run_spec(const JsonView& json, RunSpec& spec) {
@@ -200,10 +189,9 @@ void parse_run_spec(const JsonView& json, RunSpec& spec) {
 }
 
 std::string shared_spec_json(const DatasetSpec& spec) {
-  SpecObject object;
-  object.add("version", kFormatVersion);
-  visit_shared_members(spec, [&object](std::string_view name, const auto& value) { object.add(name, value); });
-  return object.text();
+  nlohmann::ordered_json json = {{"version", kFormatVersion}};
+  visit_shared_members(spec, [&json](const char* name, const auto& value) { json[name] = member_json(value); });
+  return dump_json(json, kNoIndent, InvalidUtf8::kReplace);
 }
 
 DatasetSpec parse_dataset_spec(const JsonView& json) {
