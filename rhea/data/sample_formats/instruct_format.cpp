@@ -72,9 +72,10 @@ class InstructFormat : public SampleFormat {
     }
     if (train_on_ != TrainOn::kAll) {
       sample.targets = {{sample.text.size(), sample.text.size() + output.size()}};
+    } else {
+      check_response(output, sample.warnings);  // elsewhere, an empty one leaves no target
     }
     sample.text += output;
-    check_response(output, sample.warnings);
     return {.samples = {std::move(sample)}, .hashes = hash_exchange(prompt_cells(row), output)};
   }
 

@@ -167,6 +167,16 @@ TEST_F(FormatsTest, RowsWithoutATargetAreLeftOutAndCounted) {
                                 (folder_ / "rows.jsonl").string() + ":");
 }
 
+TEST_F(FormatsTest, AnEmptyOutputThatIsLeftOutIsNotSaidToBeTrained) {
+  ::testing::internal::CaptureStderr();
+  const std::string empty = R"({"instruction":"a","output":""})"
+                            "\n";
+  EXPECT_EQ(documents_of(empty + good_row("instruct") + "\n", {.name = "instruct"}).size(), 1U);
+  const std::string warning = ::testing::internal::GetCapturedStderr();
+  EXPECT_THAT_SAYS(warning, "1 records are left out: they have nothing to train on");
+  EXPECT_EQ(warning.find("say nothing"), std::string::npos);
+}
+
 TEST_F(FormatsTest, ADataSetOfWhichNothingIsLeftSaysWhy) {
   const std::string row = R"({"messages":[{"role":"user","content":"a"},{"role":"assistant","content":"b","weight":0}]})"
                           "\n";
