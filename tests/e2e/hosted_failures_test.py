@@ -112,14 +112,30 @@ def test_python_asks_again_only_for_failed_rows(mock, tmp_path, monkeypatch):
     assert not list(tmp_path.glob("home/rhea/replies/*"))
 
 
-def test_an_evaluation_keeps_its_replies_for_a_week_if_one_has_failed(mock):
-    mock.answer = failing_on(["row 7"])
+def stop_at_an_outage(mock, *command):
+    overloaded = (429, {}, ("Retry-After", "3600"))
+    mock.answer = lambda request: overloaded if request["messages"][-1]["content"] == PROMPTS[-1] else "fine"
+    result = rhea(*command, "eval.batch_size=1", check=False)
+    require_error(result, "1 of 40 requests")
+    return result.stderr
+
+
+def test_a_finished_evaluation_keeps_no_replies_even_if_one_has_failed(mock):
+    command = ["eval", mock.address, "dataset.path=in.jsonl", "dataset.cache_folder=cache", "eval.output=scores"]
+    mock.answer = lambda request: "" if request["messages"][-1]["content"] == "row 7" else "earlier version"
+    rhea(*command)
+    mock.answer = lambda _: "later version"
+    rhea(*command)
+    assert "earlier version" not in pathlib.Path("scores/examples.jsonl").read_text() and mock.asked["row 0"] == 2
+
+
+def test_a_stopped_evaluation_keeps_its_replies_for_a_week(mock):
     command = ["eval", mock.address, "dataset.path=in.jsonl", "dataset.cache_folder=cache"]
-    rhea(*command)
-    assert "out of date if" in rhea(*command).stderr and len(mock.requests) == 41
-    os.utime(next(pathlib.Path("cache").glob("replies-*")), (0, 0))
-    rhea(*command)
-    assert len(mock.requests) == 81
+    stop_at_an_outage(mock, *command)
+    assert "out of date if" in stop_at_an_outage(mock, *command) and mock.asked["row 0"] == 1
+    os.utime(next(pathlib.Path("cache").glob("replies-*.jsonl")), (0, 0))
+    stop_at_an_outage(mock, *command)
+    assert mock.asked["row 0"] == 2
 
 
 def test_a_versioned_address_gets_its_key_and_answers_keep_that_word(mock):
@@ -183,12 +199,11 @@ def test_an_error_with_empty_members_is_none(mock):
 
 def test_an_evaluation_with_other_settings_leaves_the_replies_of_an_unfinished_one(mock):
     command = ["eval", mock.address, "dataset.path=in.jsonl", "dataset.cache_folder=cache"]
-    mock.answer = failing_on(["row 7"])
-    rhea(*command, "eval.system=A")
+    stop_at_an_outage(mock, *command, "eval.system=A")
     mock.answer = lambda _: "fine"
     rhea(*command, "eval.system=B")
     rhea(*command, "eval.system=A")
-    assert len(mock.requests) == 81 and not list(pathlib.Path("cache").glob("*replies-*"))
+    assert mock.asked["row 0"] == 2 and not list(pathlib.Path("cache").glob("*replies-*"))
 
 
 def test_a_python_call_with_other_settings_leaves_the_replies_of_an_unfinished_one(mock, tmp_path, monkeypatch):

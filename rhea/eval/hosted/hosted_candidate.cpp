@@ -152,7 +152,6 @@ std::vector<ChatReply> ask_for_responses(const EvalConfig& config, const Candida
     fail("the evaluation of {} was interrupted. The same command asks only for the missing responses", candidate.name);
   }
   if (const auto first = std::ranges::find_if(*replies, &ChatReply::is_outage); first != replies->end()) {
-    take_incomplete_mark(saved_replies_of(config));  // the command that gets all replies removes them
     fail("{} of {} requests to {} have failed ({}), which would lower its scores. The same command asks only for those",
          std::ranges::count_if(*replies, &ChatReply::is_outage), replies->size(), candidate.name, first->problem);
   }
@@ -274,12 +273,9 @@ HostedOptions hosted_options_of(const EvalConfig& config, const std::string& add
 
 void forget_replies(const EvalConfig& config) {
   const std::filesystem::path saved = saved_replies_of(config);
-  if (take_incomplete_mark(saved)) {
-    log_info("the same command asks only for the replies that have failed");
-  } else {
-    std::error_code ignored;
-    std::filesystem::remove(saved, ignored);
-  }
+  take_incomplete_mark(saved);
+  std::error_code ignored;
+  std::filesystem::remove(saved, ignored);
 }
 
 HostedOutcomes run_hosted_task(const EvalConfig& config, const Candidate& candidate, const std::string& json_schema) {

@@ -22,7 +22,7 @@ std::vector<Candidate> build_candidates_with_hosted(const EvalConfig& config);
 
 // Returns the options of any hosted model of this command. Their replies are saved in the cache for up to a week.
 HostedOptions hosted_options_of(const EvalConfig& config, const std::string& address);
-// Removes them, unless a request has failed, or an unfinished command with other settings needs them.
+// Removes them once the command has its scores.
 void forget_replies(const EvalConfig& config);
 
 struct HostedOutcomes {
