@@ -120,6 +120,18 @@ bool is_users_alone(const fs::path& path, const struct stat& status) {
   return !S_ISDIR(status.st_mode) || std::none_of(fs::directory_iterator(path), fs::directory_iterator(), is_of_other);
 }
 
+// Returns false if the file system has no modes, as FAT, SMB and object stores may say in several ways.
+bool change_mode(const fs::path& path, mode_t mode) {
+  int code = 0;
+  retry_storage([&] {
+    code = chmod(path.c_str(), mode) == 0 ? 0 : errno;
+    if (is_storage_fault(code) && code != ENOTSUP && code != ENOSYS) {
+      fail_io(code, fmt::format("cannot close {} to other users: {}", path.string(), std::generic_category().message(code)));
+    }
+  });
+  return code == 0;
+}
+
 }  // namespace
 
 bool has_more_readers(const fs::path& output, std::span<const fs::path> inputs) {
@@ -135,7 +147,7 @@ void limit_readers(const fs::path& output, std::span<const fs::path> inputs) {
   const struct stat status = status_of_entry(output);
   if (is_users_alone(output, status)) {
     const mode_t withheld = allowed.includes(grantees_of(output, status)) ? S_IRWXO : S_IRWXG | S_IRWXO;
-    if (chmod(output.c_str(), status.st_mode & ALLPERMS & ~withheld) != 0) {
+    if (!change_mode(output, status.st_mode & ALLPERMS & ~withheld)) {
       log_warning("the file system of {} keeps no permissions, so its mount decides who can read it", output.string());
     } else if (S_ISDIR(status.st_mode)) {
       log_info("{} is now closed to users who cannot read the data", output.string());

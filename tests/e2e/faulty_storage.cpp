@@ -195,6 +195,10 @@ int unlinkat(int folder, const char* path, int flags) noexcept {
   return fails_to_remove(path_of(path, folder)) ? -1 : ORIGINAL(unlinkat)(folder, path, flags);
 }
 
+int chmod(const char* path, mode_t mode) noexcept {
+  return fails("chmod", path_of(path)) ? -1 : ORIGINAL(chmod)(path, mode);
+}
+
 int fchmod(int file, mode_t mode) noexcept {
   return fails("chmod", path_of(file)) ? -1 : ORIGINAL(fchmod)(file, mode);
 }

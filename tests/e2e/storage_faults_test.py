@@ -127,6 +127,16 @@ def test_an_unreadable_checkpoint_is_not_overwritten(trained, fault):
     assert not changes(trained)
 
 
+def test_only_a_mount_without_modes_leaves_a_private_output_open(trained):
+    (trained / "new.csv").chmod(0o600)
+    assert run_with(Fault("chmod", "*once.csv", count=1), trained, *PREDICT, "once.csv", check=True).is_hit
+    assert (trained / "once.csv").stat().st_mode & 0o077 == 0
+    require_error(run_with(Fault("chmod", "*"), trained, *PREDICT, "never.csv"), "cannot close")
+    assert not (trained / "never.csv").exists()
+    without_modes = run_with(Fault("chmod", "*", code=errno.ENOTSUP), trained, *PREDICT, "mount.csv", check=True)
+    assert warnings_of(without_modes, "keeps no permissions")
+
+
 def test_a_rollback_needs_no_chmod(trained):
     metrics = (trained / "run/metrics.jsonl").read_text()
     run_with(Fault("chmod", "*", code=errno.EPERM), trained, "resume", "run", "checkpoint.load_step=2", check=True)
