@@ -44,9 +44,9 @@ void pretrain(const DilocoConfig& given) {
     losses = weights.compute_pseudo_gradients(run.progress().step, replica_mesh, round, per_step, local_steps);
     return compute_global_losses(run, losses);
   };
-  const auto update = [&](const StepTotals& /*totals*/) {
+  const auto update = [&](const StepTotals& totals) {
     weights.update();  // the outer optimizer's step
-    return Update::kMade;
+    return totals.valid_labels > 0 ? Update::kMade : Update::kSkippedNoTargets;
   };
 
   auto replicas = build_replicas(config, run, replica_mesh, run.schedule(), compute, update);

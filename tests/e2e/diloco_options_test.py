@@ -8,6 +8,7 @@ import numpy as np
 import pytest
 from diloco_test import DilocoJob
 from program import ROOT, rhea, tensors, tiny
+from replica_job import LIMIT
 
 pytestmark = pytest.mark.timing
 
@@ -61,6 +62,26 @@ def test_fragments_have_equal_bytes(folder):
 def test_each_fragment_needs_a_round(folder):
     result = rhea("run", "pretrain_diloco", *tiny(folder, training__steps=2, fault_tolerance__num_fragments=3), check=False)
     assert result.returncode == 2 and "each fragment needs a round" in result.stderr, result.stderr
+
+
+def test_a_job_fails_only_if_every_local_step_overflows(folder):
+    """The gradient of a single label overflows at the first loss scales."""
+    few = {"training__seq_len": 1, "training__local_batch_size": 1, "training__global_batch_size": 1}
+    few |= {"model__name": "gpt2", "training__mixed_precision_param": "float16"}
+    for sync_steps, status in ((1, 2), (20, 0)):
+        job = DilocoJob(folder, f"of-{sync_steps}", 1, steps=1, **few, fault_tolerance__sync_steps=sync_steps)
+        assert job.processes[0].wait(LIMIT) == status and "update skipped" in job.log(0), job.tail(0)
+        assert ("because their fp16 gradients overflowed" in job.log(0)) == (status == 2)
+
+
+def test_a_job_without_targets_fails(folder):
+    path = pathlib.Path(folder, "long.jsonl")
+    path.write_text(json.dumps({"question": "word " * 3000, "output": "yes"}) + "\n")
+    data = {"dataset__path": path, "dataset__format": "instruct", "dataset__prompt_template": "{{ question }}"}
+    data |= {"dataset__packing": "concat", "tokenizer__path": f"{folder}/tokenizer", "training__seq_len": 8}
+    rhea("tokenize", "--train", 300, "--output", f"{folder}/tokenizer", f"{folder}/texts.jsonl")
+    job = DilocoJob(folder, "untrained", 1, steps=2, **data, fault_tolerance__sync_steps=2)
+    assert job.processes[0].wait(LIMIT) == 2 and "because they had no targets" in job.log(0), job.tail(0)
 
 
 def test_a_stored_run_with_other_fragments_trains_on(folder):

@@ -132,11 +132,11 @@ void remove_targets(std::vector<Batch>& batches) {
 // A step that is skipped for an overflow has a loss. DiLoCo counts the local steps that overflow, of which a step has many.
 void require_some_update(const TrainingState& state) {
   const Progress& progress = state.progress;
-  const bool has_loss = std::isfinite(progress.loss);
   if (progress.step == 0 || progress.skipped_steps < progress.step || progress.stopped ||
-      (has_loss && state.outer_optimizer != nullptr)) {
+      (state.outer_optimizer != nullptr && state.optimizer.state().at("step").is_nonzero())) {
     return;
   }
+  const bool has_loss = std::isfinite(progress.loss);
   fail_usage("nothing was trained: all {} steps were skipped, because {}", progress.step,
              has_loss ? "their fp16 gradients overflowed. Try more steps, or training.mixed_precision_param=float32"
                       : "they had no targets. Try a larger training.seq_len, dataset.packing=greedy, more steps, or another "
