@@ -146,7 +146,7 @@ void load_adapter(Model& model, const Pretrained& source, bool verifies_base) {
   const Family& family = family_of_adapter(model, source);
   load_adapter(model, source.adapter, module_names(model, source, family), [&](std::string_view module) {
     const bool is_unused = is_skipped(common_name(fmt::format("{}{}", module, kWeight), family.hf), family.hf, source.args);
-    if (is_unused && model.image_encoder() != nullptr) {
+    if (is_unused && model.image_encoder() != nullptr && source.multimodal_folder.empty()) {  // see has_trained_encoder()
       log_warning("{} also adapts the image encoder, so Rhea shows it no pictures. Merge it with PEFT first",
                   source.adapter.string());
       model.set_image_encoder(nullptr);

@@ -6,10 +6,12 @@ import shutil
 import subprocess
 from pathlib import Path
 
+import numpy as np
 import pytest
 from advice import ABOUT_PICTURES, Advice, messages_with_settings
 from PIL import Image
 from program import losses, rhea
+from safetensors.numpy import load_file, save_file
 from tiny_base import make_base, read_lines, require_error, warnings_of
 from tiny_vision import COLUMNS, color_rows, exchange, make_vision_base, train, write_picture, write_rows
 
@@ -198,6 +200,22 @@ def test_a_file_is_a_picture_whatever_its_name(rows):
 def test_a_vision_model_trains_on_text_alone():
     done = attempt(write_rows("t.jsonl", [{"prompt": "Tea?", "response": "Yes."}]))
     assert done.returncode == 0 and not warnings_of(done, "picture")
+
+
+def test_an_adapter_is_rejected_only_if_it_changes_the_encoder(rows):
+    require_seen(write_rows("t.csv", rows), *COLUMNS)
+    weights = shutil.copytree("run/adapter", Path("foreign")) / "adapter_model.safetensors"
+    Path("foreign/rhea.json").unlink()
+
+    def attempt_with(up):
+        layer = "base_model.model.model.vision_model.encoder.layers.0.self_attn.q_proj"
+        added = {f"{layer}.lora_A.weight": np.ones((4, 32), np.float32), f"{layer}.lora_B.weight": up}
+        save_file(load_file(weights) | added, weights)
+        return attempt("t.csv", *COLUMNS, model="./foreign")
+
+    require_error(attempt_with(np.ones((32, 4), np.float32)), "To train on pictures, merge it with PEFT first")
+    done = attempt_with(np.zeros((32, 4), np.float32))  # as after training on text alone
+    assert done.returncode == 0 and " 6 pictures of at most" in done.stderr, done.stderr
 
 
 def test_a_folder_of_pictures_that_no_record_shows_is_rejected():

@@ -95,6 +95,10 @@ void set_image_tokens(Pretrained& source, std::int64_t tokens, const std::filesy
   if (processor == nullptr || (source.weights != nullptr && encoder_folder_of(source).empty())) {
     fail_usage("{}: {}", source.name, kSeesNoPictures);
   }
+  if (source.weights != nullptr && source.multimodal_folder.empty()) {  // see has_trained_encoder()
+    fail_usage("{} also adapts the image encoder, which Rhea cannot apply. To train on pictures, merge it with PEFT first",
+               source.name);
+  }
   if (tokens == 0 && processor->trained_tokens > 0) {
     return;
   }
