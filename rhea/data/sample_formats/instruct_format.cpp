@@ -71,7 +71,9 @@ class InstructFormat : public SampleFormat {
       throw PromptTemplateError(row, error);
     }
     if (train_on_ != TrainOn::kAll) {
-      sample.targets = {{sample.text.size(), sample.text.size() + output.size()}};
+      // A last space joins a word, but is a token of its own before a digit. Prompts end before it, so the model must write it.
+      const std::size_t space = sample.text.ends_with(' ') && !output.empty() ? 1 : 0;
+      sample.targets = {{sample.text.size() - space, sample.text.size() + output.size()}};
     } else {
       check_response(output, sample.warnings);  // elsewhere, an empty one leaves no target
     }

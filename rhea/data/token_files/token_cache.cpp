@@ -38,7 +38,7 @@ std::string name_of(const SourceOptions& options) {
 }
 
 // Increase it whenever the same records can give different tokens or warnings.
-constexpr int kRecordReadingVersion = 13;
+constexpr int kRecordReadingVersion = 14;
 
 bool has_columns_file(const SourceOptions& options) {
   return options.format != nullptr || keeps_columns(options);

@@ -198,11 +198,6 @@ void PromptReader::choose_template(const PredictConfig& config, const JsonView& 
   if (const ChatRecord chat = apply_prompt_template(*template_, first); chat.defect.empty()) {
     log_prompt_columns(first, other_columns(first, chat.unused_fields));
   }
-  if (dataset.prompt_template.ends_with(' ')) {
-    log_warning(
-        "the template's last space is tokenized as before a word. Responses that start with a digit may differ from rhea "
-        "eval's");
-  }
 }
 
 void PromptReader::choose_inputs(const PredictConfig& config, const JsonView& header) {

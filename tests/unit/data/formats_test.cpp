@@ -83,9 +83,9 @@ TEST_F(FormatsTest, InstructTrainsOnTheAnswer) {
                            R"({"question":"caf\u00e9?","answer":"\u00e9t\u00e9"})"
                            "\n";
   FormatOptions options{.name = "instruct", .prompt_template = "Q: {{ question }}\nA: ", .column_map = {"output=answer"}};
-  EXPECT_EQ(documents_of(rows, options), (Texts{"Q: 1 + 1?\nA: <2>", "Q: caf\u00e9?\nA: <\u00e9t\u00e9>"}));
+  EXPECT_EQ(documents_of(rows, options), (Texts{"Q: 1 + 1?\nA:< 2>", "Q: caf\u00e9?\nA:< \u00e9t\u00e9>"}));
   options.train_on = TrainOn::kLast;
-  EXPECT_EQ(documents_of(rows, options).front(), "Q: 1 + 1?\nA: <2>");
+  EXPECT_EQ(documents_of(rows, options).front(), "Q: 1 + 1?\nA:< 2>");
   options.train_on = TrainOn::kAll;
   EXPECT_EQ(documents_of(rows, options).front(), "<Q: 1 + 1?\nA: 2>");
   options.prompt_template = "{{ question }}\n";
@@ -95,7 +95,7 @@ TEST_F(FormatsTest, InstructTrainsOnTheAnswer) {
   EXPECT_SAYS(documents_of(rows, options), "expected alpaca, a .jinja file, or a text with fields in it");
   folder_.write("prompt.jinja", "{% if output == '2' %}two {{ source }}: {% else %}other: {% endif %}");
   options.train_on = TrainOn::kAssistant;
-  EXPECT_EQ(documents_of(rows, options), (Texts{"two 7: <2>", "other: <\u00e9t\u00e9>"})) << "mapped names count in templates";
+  EXPECT_EQ(documents_of(rows, options), (Texts{"two 7:< 2>", "other:< \u00e9t\u00e9>"})) << "mapped names count in templates";
 }
 
 TEST_F(FormatsTest, AlpacaIsTheDefaultPrompt) {
