@@ -9,6 +9,8 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <ranges>
+#include <span>
 #include <utility>
 
 namespace rhea {
@@ -45,60 +47,59 @@ bool passes_probe(const ChatTemplate& chat_template, const ChatInput& input, std
   return occurs("probe_a") && occurs("probe_b") && std::ranges::none_of(symptoms, occurs);
 }
 
-// Returns the results of a message's calls in the order of the calls, as far as their ids tell.
-std::vector<Value> in_order_of_calls(const std::vector<Value>& calls, std::vector<Value> results) {
-  std::map<std::string, std::size_t, std::less<>> places;
-  for (const Value& call : calls) {
-    places.emplace(string_field(call, "id"), places.size());
+// Calls are numbered through the whole chat, since a result may answer one of an earlier message.
+using CallNumbers = std::multimap<std::string, std::size_t, std::less<>>;  // by id
+using ByCallNumber = std::multimap<std::size_t, Value>;
+
+// A result whose id does not name one of the `open` calls answers the earliest from `first` on that has no other.
+ByCallNumber number_results(std::span<const Value> results, const CallNumbers& open, std::size_t first) {
+  ByCallNumber numbered;
+  std::vector<Value> others;
+  for (const Value& result : results) {
+    const auto [call, end] = open.equal_range(string_field(result, "tool_call_id"));
+    if (call != end && std::next(call) == end && !call->first.empty()) {
+      numbered.emplace(call->second, result);
+    } else {
+      others.push_back(result);
+    }
   }
-  const auto place_of = [&places](const Value& result) {
-    const auto found = places.find(string_field(result, "tool_call_id"));
-    return found == places.end() ? places.size() : found->second;
-  };
-  std::ranges::stable_sort(results, {}, place_of);
-  return results;
+  for (const Value& result : others) {
+    while (numbered.contains(first)) {
+      ++first;
+    }
+    numbered.emplace(first, result);
+  }
+  return numbered;
 }
 
-// Gemma 4's template takes all missing ids for the same one, and Mistral's demand nine characters. `earlier` calls precede these.
-void repair_ids(std::vector<Value>& calls, std::vector<Value>& results, bool needs_nine, std::size_t earlier) {
-  for (std::size_t i = 0; i < calls.size(); ++i) {
-    const bool has_result = i < results.size();
-    const bool lacks_id = has_result && get_field(calls[i], "id").is_none() && get_field(results[i], "tool_call_id").is_none();
-    if (needs_nine ? string_field(calls[i], "id").size() != kProbeCallId.size() : lacks_id && calls.size() > 1) {
-      calls[i] = with_field(calls[i], "id", tool_call_id(needs_nine ? earlier + i : i));
-    }
-    if (has_result && (needs_nine || lacks_id)) {
-      results[i] = with_field(results[i], "tool_call_id", get_field(calls[i], "id"));
+// Gemma 4's template takes all missing ids for the same one.
+void add_missing_ids(std::vector<Value>& calls, ByCallNumber& results) {
+  for (auto& [number, result] : results) {
+    if (number < calls.size() && get_field(calls[number], "id").is_none() && get_field(result, "tool_call_id").is_none()) {
+      calls[number] = with_field(calls[number], "id", tool_call_id(number));
+      result = with_field(result, "tool_call_id", tool_call_id(number));
     }
   }
 }
 
-// Most templates write no ids, so only its place ties a result to its call. `splits` gives each call a message of its own, which
-// its result follows. The first keeps the text and the reasoning.
-std::vector<Value> with_ordered_results(const std::vector<Value>& messages, bool splits, bool needs_nine) {
-  std::vector<Value> ordered;
-  std::size_t earlier_calls = 0;
-  for (auto next = messages.begin(); next != messages.end();) {
-    Value message = *next++;
-    std::vector<Value> calls = list_field(message, "tool_calls");
-    const auto end = std::find_if(next, messages.end(), [](const Value& each) { return string_field(each, "role") != "tool"; });
-    std::vector<Value> results = in_order_of_calls(calls, {next, end});
-    repair_ids(calls, results, needs_nine, std::exchange(earlier_calls, earlier_calls + calls.size()));
-    if (calls.empty() || !splits) {
-      ordered.push_back(calls.empty() ? message : with_field(message, "tool_calls", Value::list(calls)));
+// Mistral's templates demand nine characters.
+void shorten_ids(std::vector<Value>& calls, std::size_t first, ByCallNumber& results) {
+  for (std::size_t i = first; i < calls.size(); ++i) {
+    if (string_field(calls[i], "id").size() != kProbeCallId.size()) {
+      calls[i] = with_field(calls[i], "id", tool_call_id(i));
     }
-    for (std::size_t i = 0; i < std::max(calls.size(), results.size()); ++i) {
-      if (splits && i < calls.size()) {
-        ordered.push_back(with_field(message, "tool_calls", Value::list({calls[i]})));
-        message = with_field(without_reasoning(message), "content", "");
-      }
-      if (i < results.size()) {
-        ordered.push_back(results[i]);
-      }
-    }
-    next = end;
   }
-  return ordered;
+  for (auto& [number, result] : results) {
+    result = number < calls.size() ? with_field(result, "tool_call_id", get_field(calls[number], "id")) : result;
+  }
+}
+
+// Gives each call from `first` on a message of its own, before its results. The first keeps the text and the reasoning.
+void insert_single_calls(Value message, const std::vector<Value>& calls, std::size_t first, ByCallNumber& results) {
+  for (std::size_t i = first; i < calls.size(); ++i) {
+    results.emplace_hint(results.lower_bound(i), i, with_field(message, "tool_calls", Value::list({calls[i]})));
+    message = with_field(without_reasoning(message), "content", "");
+  }
 }
 
 // Writes the defaults of enums as text.
@@ -208,11 +209,47 @@ bool TemplateDialect::drops_text_beside_calls(const TemplateVariables& variables
 }
 
 std::vector<Value> TemplateDialect::adapt(std::vector<Value> messages, const TemplateVariables& variables) const {
-  messages = with_ordered_results(messages, takes_single_calls_, needs_short_ids_);
+  messages = with_ordered_results(messages);
   for (Value& message : messages) {
     message = adapt_message(is_assistant(message) ? adapt_reasoning(message, drops_text_beside_calls(variables)) : message);
   }
   return messages;
+}
+
+// Most templates write no ids, so only its place ties a result to its call.
+std::vector<Value> TemplateDialect::with_ordered_results(const std::vector<Value>& messages) const {
+  std::vector<Value> ordered;
+  std::vector<Value> calls;
+  CallNumbers open;
+  for (auto next = messages.begin(); next != messages.end();) {
+    const Value& message = *next++;
+    const auto end = std::find_if(next, messages.end(), [](const Value& each) { return string_field(each, "role") != "tool"; });
+    const std::span<const Value> given(std::exchange(next, end), end);
+    const std::size_t first = calls.size();
+    for (const Value& call : list_field(message, "tool_calls")) {
+      open.emplace(string_field(call, "id"), calls.size());
+      calls.push_back(call);
+    }
+    ByCallNumber results = number_results(given, open, first);
+    for (const Value& result : given) {
+      open.erase(std::string(string_field(result, "tool_call_id")));
+    }
+    if (needs_short_ids_) {
+      shorten_ids(calls, first, results);
+    } else if (calls.size() > first + 1) {
+      add_missing_ids(calls, results);
+    }
+    if (first == calls.size()) {
+      ordered.push_back(message);
+    } else if (takes_single_calls_) {
+      insert_single_calls(message, calls, first, results);
+    } else {
+      const std::vector<Value> own(calls.begin() + static_cast<std::ptrdiff_t>(first), calls.end());
+      ordered.push_back(with_field(message, "tool_calls", Value::list(own)));
+    }
+    std::ranges::copy(std::views::values(results), std::back_inserter(ordered));
+  }
+  return ordered;
 }
 
 Value TemplateDialect::adapt_tools(const Value& tools) const {

@@ -34,6 +34,7 @@ class TemplateDialect {
   void probe_reasoning(const ChatTemplate& chat_template, ChatInput fixed);
   void probe_calls(const ChatTemplate& chat_template, const ChatInput& fixed);
   void probe_definitions(const ChatTemplate& chat_template, ChatInput fixed);
+  std::vector<jinja::Value> with_ordered_results(const std::vector<jinja::Value>& messages) const;
   jinja::Value adapt_reasoning(const jinja::Value& response, bool drops_text) const;
   jinja::Value adapt_message(jinja::Value message) const;
   jinja::Value adapt_call(const jinja::Value& call) const;

@@ -248,9 +248,25 @@ TEST(ResponseFormat, ALaterRoundOfCallsIsWrittenLikeTheFirst) {
   expect_trained_as_generated(chat, {kAsked, call, result, call, result, answer, kAsked, call, result, answer}, false);
 }
 
+// Returns the ids of the calls and the results in their adapted order. `check` may reject the call `c` of the message `m`.
+std::string adapted_ids(const std::string& check, const std::vector<std::string>& given) {
+  const ChatTemplate chat("own.jinja", "{% for m in messages %}{% for c in m.tool_calls %}" + check +
+                                           "{{ c.function | tojson }}{% endfor %}{{ m.content }}{% endfor %}");
+  std::string ids;
+  for (const jinja::Value& message : TemplateDialect(chat, {.messages = {}}).adapt(chat_of(given, false).messages, {})) {
+    for (const jinja::Value& each : list_field(message, "tool_calls")) {
+      ids += fmt::format("{} ", string_field(each, "id"));
+    }
+    if (string_field(message, "role") == "tool") {
+      ids += fmt::format("{}={} ", string_field(message, "tool_call_id"), content_text(message));
+    }
+  }
+  return ids;
+}
+
+constexpr const char* kNineCharacters = "{{ raise_exception('nine') if c.id | length != 9 }}";
+
 TEST(ResponseFormat, IdsAreAsLongAsTheTemplateDemands) {
-  const ChatTemplate chat("own.jinja", R"({% for m in messages %}{% for c in m.tool_calls %}
-{{ raise_exception('nine') if c.id | length != 9 }}{{ c.function | tojson }}{% endfor %}{{ m.content }}{% endfor %})");
   const std::string call =
       R"({"role":"assistant","tool_calls":[{"id":"call_0","name":"tide"},{"id":"abcd00001","name":"tide"}]})";
   const std::vector<std::string> given = {kAsked,
@@ -259,16 +275,34 @@ TEST(ResponseFormat, IdsAreAsLongAsTheTemplateDemands) {
                                           R"({"role":"tool","tool_call_id":"call_0","content":"high"})",
                                           R"({"role":"assistant","tool_calls":[{"name":"tide"}]})",
                                           R"({"role":"tool","content":"ebb"})"};
-  std::string ids;
-  for (const jinja::Value& message : TemplateDialect(chat, {.messages = {}}).adapt(chat_of(given, false).messages, {})) {
-    for (const jinja::Value& each : list_field(message, "tool_calls")) {
-      ids += fmt::format("{} ", string_field(each, "id"));
-    }
-    if (const std::string_view id = string_field(message, "tool_call_id"); !id.empty()) {
-      ids += fmt::format("{}={} ", id, content_text(message));
-    }
-  }
-  EXPECT_EQ(ids, "call00000 abcd00001 call00000=high abcd00001=low call00002 call00002=ebb ");
+  EXPECT_EQ(adapted_ids(kNineCharacters, given), "call00000 abcd00001 call00000=high abcd00001=low call00002 call00002=ebb ");
+}
+
+TEST(ResponseFormat, AResultStaysWithTheCallThatItNames) {
+  const std::string single = "{{ raise_exception('one') if m.tool_calls | length > 1 }}";
+  const std::string both = R"({"role":"assistant","tool_calls":[{"id":"a","name":"tide"},{"id":"b","name":"tide"}]})";
+  const std::string first = R"({"role":"assistant","tool_calls":[{"id":"a","name":"tide"}]})";
+  const std::string second = R"({"role":"assistant","tool_calls":[{"id":"b","name":"tide"}]})";
+  const std::string high = R"({"role":"tool","tool_call_id":"a","content":"high"})";
+  const std::string low = R"({"role":"tool","tool_call_id":"b","content":"low"})";
+  const std::string ebb = R"({"role":"tool","content":"ebb"})";
+  EXPECT_EQ(adapted_ids(kNineCharacters, {kAsked, both, low}), "call00000 call00001 call00001=low ");
+  EXPECT_EQ(adapted_ids(kNineCharacters, {kAsked, both, high, high}), "call00000 call00001 call00000=high call00000=high ");
+  EXPECT_EQ(adapted_ids(kNineCharacters, {kAsked, both, low, kAsked, high}), "call00000 call00001 call00001=low call00000=high ");
+  EXPECT_EQ(adapted_ids(single, {kAsked, both, low}), "a b b=low ");
+  EXPECT_EQ(adapted_ids(single, {kAsked, both, low, ebb}), "a =ebb b b=low ");
+  EXPECT_EQ(adapted_ids(single, {kAsked, first, second, high, low}), "a a=high b b=low ");
+  EXPECT_EQ(adapted_ids("", {kAsked, first, second, high, low}), "a b a=high b=low ");
+}
+
+TEST(ResponseFormat, ResultsWithoutTellingIdsFollowTheirPlaces) {
+  const std::string bare = R"({"role":"assistant","tool_calls":[{"name":"tide"},{"name":"tide"}]})";
+  const std::string ebb = R"({"role":"tool","content":"ebb"})";
+  EXPECT_EQ(adapted_ids("", {kAsked, bare, ebb, ebb, bare, ebb, ebb}),
+            "call00000 call00001 call00000=ebb call00001=ebb call00002 call00003 call00002=ebb call00003=ebb ");
+  const std::string twins = R"({"role":"assistant","tool_calls":[{"id":"a","name":"tide"},{"id":"a","name":"tide"}]})";
+  const std::string high = R"({"role":"tool","tool_call_id":"a","content":"high"})";
+  EXPECT_EQ(adapted_ids(kNineCharacters, {kAsked, twins, high, high}), "call00000 call00001 call00000=high call00001=high ");
 }
 
 // Returns the texts of a chat's examples.
