@@ -4,6 +4,7 @@
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/chat/normalize/normalize_message.h"
 #include "rhea/chat/thought_marks.h"
+#include "rhea/chat/tool_calls.h"
 #include "rhea/chat/tool_formats/literal_reader.h"
 
 #include <algorithm>
@@ -102,6 +103,15 @@ void insert_single_calls(Value message, const std::vector<Value>& calls, std::si
   }
 }
 
+// Hermes' layout has its calls as text, and announces results in these tags.
+Value results_as_text(std::span<const Value> results) {
+  std::string text;
+  for (const Value& result : results) {
+    text += fmt::format("<tool_response>\n{}\n</tool_response>\n", content_text(result));
+  }
+  return make_message("user", trimmed(text));
+}
+
 // Writes the defaults of enums as text.
 Value with_text_defaults(const Value& schema) {
   if (schema.dictionary() == nullptr) {
@@ -143,6 +153,9 @@ TemplateDialect::TemplateDialect(const ChatTemplate& chat_template, const ChatIn
       roles_with_objects_.emplace(role);
     }
   }
+  const Value answer = make_message("assistant", "So.");
+  needs_call_before_result_ =
+      !passes_probe(chat_template, fixed, {user, answer, make_message("tool", "probe_a probe_b"), answer});
   probe_reasoning(chat_template, fixed);
   if (renders_tool_calls()) {
     probe_calls(chat_template, fixed);
@@ -241,6 +254,9 @@ std::vector<Value> TemplateDialect::with_ordered_results(const std::vector<Value
     }
     if (first == calls.size()) {
       ordered.push_back(message);
+      if (needs_call_before_result_ && !given.empty() && content_text(message).find(kHermesOpen) != std::string::npos) {
+        results = {{first, results_as_text(given)}};
+      }
     } else if (takes_single_calls_) {
       insert_single_calls(message, calls, first, results);
     } else {

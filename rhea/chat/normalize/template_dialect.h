@@ -45,6 +45,7 @@ class TemplateDialect {
   bool splits_mentions_ = false;      // without that field, the template takes any </think> for the end of a thought
   bool takes_single_calls_ = false;
   bool needs_short_ids_ = false;
+  bool needs_call_before_result_ = false;
   bool thinks_beside_calls_ = false;  // text beside a call is written as reasoning, and the template rejects both together
   ThinkingSupport thinking_ = ThinkingSupport::kNone;  // probed only for such a template
   bool needs_descriptions_ = false;

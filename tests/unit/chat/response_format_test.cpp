@@ -305,6 +305,22 @@ TEST(ResponseFormat, ResultsWithoutTellingIdsFollowTheirPlaces) {
   EXPECT_EQ(adapted_ids(kNineCharacters, {kAsked, twins, high, high}), "call00000 call00001 call00000=high call00001=high ");
 }
 
+TEST(ResponseFormat, ResultsOfCallsThatAreTextAreTrainedOn) {
+  const std::string call = message_of({.text = R"(<tool_call>{"name": "tide", "arguments": {}}</tool_call>)"});
+  const std::string result = R"({"role":"tool","content":"high"})";
+  const std::string answer = message_of({.text = "High."});
+  const std::string as_text =
+      R"({"role":"user","content":"<tool_response>\nhigh\n</tool_response>\n<tool_response>\nhigh\n</tool_response>"})";
+  for (const std::string name : {"gemma4_v5", "gptoss", "glm4moe"}) {
+    SCOPED_TRACE(name);
+    const TemplateUnderTest chat(".venv/templates/trl/chat_templates/" + name + ".jinja", "false");
+    const std::string prompt = chat.prompt(std::vector<std::string>{kAsked, call, result, result}, false);
+    const bool has_own_role = name == "glm4moe";
+    EXPECT_EQ(prompt != chat.prompt(std::vector<std::string>{kAsked, call, as_text}, false), has_own_role) << prompt;
+    EXPECT_NE(chat.generated({kAsked, call, result, result, answer}, false).find("High."), std::string::npos);
+  }
+}
+
 // Returns the texts of a chat's examples.
 std::vector<std::string> examples_of(const std::string& source, const char* thinking, const std::vector<std::string>& messages) {
   const std::filesystem::path path = std::filesystem::path(testing::TempDir()) / "own.jinja";
