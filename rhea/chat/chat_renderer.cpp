@@ -282,13 +282,13 @@ Sample ChatRenderer::render_chat(Chat chat, std::vector<Value>* rest) const {
         dropped.front() + 1);
   }
   if (needs_graft && ((has_calls(messages.back()) && opens_no_further_call(*format_, prompt, sample.text)) ||
-                      failure_of([&] { assistant_spans(template_, input, rendered, train_on); }))) {
+                      failure_of([&] { sample.targets = assistant_spans(template_, input, rendered, train_on); }))) {
     input.messages = Value::list({make_message("user", kProbeQuestion), messages.back()});
     rendered = template_.render(input);
     sample.text = rendered.text;
     drops_last = !check_coverage(template_, input, sample.warnings).empty();
   }
-  if (train_on != TrainOn::kAll) {
+  if (train_on != TrainOn::kAll && !sample.targets) {
     sample.targets = find_targets(input, rendered, train_on);
   }
   const bool lacks_last = is_verbatim ? drops_last : !align_last_response(input, prompt, needs_graft, drops_last, sample);
