@@ -34,6 +34,7 @@ class TemplateDialect {
   void probe_reasoning(const ChatTemplate& chat_template, ChatInput fixed);
   void probe_calls(const ChatTemplate& chat_template, const ChatInput& fixed);
   void probe_definitions(const ChatTemplate& chat_template, ChatInput fixed);
+  std::vector<jinja::Value> with_ordered_results(const std::vector<jinja::Value>& messages) const;
   jinja::Value adapt_reasoning(const jinja::Value& response, bool drops_text) const;
   jinja::Value adapt_message(jinja::Value message) const;
   jinja::Value adapt_call(const jinja::Value& call) const;
@@ -44,6 +45,7 @@ class TemplateDialect {
   bool splits_mentions_ = false;      // without that field, the template takes any </think> for the end of a thought
   bool takes_single_calls_ = false;
   bool needs_short_ids_ = false;
+  bool needs_call_before_result_ = false;
   bool thinks_beside_calls_ = false;  // text beside a call is written as reasoning, and the template rejects both together
   ThinkingSupport thinking_ = ThinkingSupport::kNone;  // probed only for such a template
   bool needs_descriptions_ = false;
