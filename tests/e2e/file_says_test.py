@@ -131,6 +131,13 @@ def test_a_field_that_repeats_the_question_is_no_part_of_it():
     assert "1 or 2" in inspect(write("alpaca.jsonl", [row | {"text": "Task: Add\n1 or 2\nResponse: 3"}] * 4)).stdout
 
 
+@pytest.mark.parametrize("name", ["log.jsonl", "log.csv"])
+def test_the_options_of_a_call_are_no_choices(name):
+    data = write(name, [{"question": f"{i}?", "options": {"temperature": 0.7, "top_k": 40}, "answer": "Yes."} for i in range(4)])
+    assert "Yes." in inspect(data).stdout
+    assert evaluate("base", data)["task"] != "multiple_choice"
+
+
 def test_a_quiz_is_scored_as_it_was_trained():
     data = write("quiz.csv", [{"question": f"{i}?", "A": "cat", "B": "dog", "answer": "AB"[i % 2]} for i in range(8)])
     train("run", "base", data, "dataset.column_map=prompt=question", "training.steps=1", "validation.enable=false")

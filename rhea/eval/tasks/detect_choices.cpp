@@ -7,6 +7,7 @@
 #include "rhea/data/sample_formats/column_map.h"
 #include "rhea/data/sample_formats/detect_format.h"
 #include "rhea/data/sample_formats/record_fields.h"
+#include "rhea/hub/bodies/members.h"
 
 #include <fmt/format.h>
 
@@ -94,6 +95,20 @@ struct ChoiceLayout {
   bool answers_are_texts = true;
 };
 
+// The "options" of a logged call are settings, such as {"temperature": 0.7}. Choices are texts, or have labels such as A.
+bool holds_settings(const JsonView& field) {
+  JsonParser parser;
+  const std::optional<JsonView> object = as_structure(field, parser);
+  if (!object || !object->is_object()) {
+    return false;
+  }
+  const auto members = object->fields();
+  const auto is_choice = [](const auto& member) {
+    return member.first.size() == 1 || member.second.is_string() || member.second.is_null();
+  };
+  return members.size() < 2 || !std::ranges::all_of(members, is_choice);
+}
+
 // Columns a and b may as well be the operands of a sum, so only capitals decide alone.
 bool has_choices(const ChoiceLayout& layout, const FieldPicker& fields) {
   if (layout.columns.empty() || layout.columns.front() == "A") {
@@ -120,6 +135,8 @@ std::optional<ChoiceLayout> find_choice_layout(const JsonView& record, const Col
   } else if (const auto list = fields.value(layout.list); list && list->is_object() && list->has("text")) {
     layout.has_labels = list->has("label");
     layout.list += ".text";
+  } else if (!is_known && canonical_field_name(layout.list) == "options" && (!list || holds_settings(*list))) {
+    layout.list.clear();
   }
   if (!is_known && !has_choices(layout, fields)) {
     return std::nullopt;
