@@ -356,7 +356,16 @@ void choose_test_rows(const SplitColumn& column, DatasetConfig& dataset) {
   log_info("scoring the rows whose split is {:?}", split);
   dataset.split = split;
   if (dataset.path.size() == 1 && fs::is_directory(dataset.path.front())) {
-    dataset.path = std::move(paths);
+    dataset.path = paths;
+  }
+  for (const SourceFile& file : dataset_files(dataset, dataset.path)) {
+    const bool is_read_by_rows = file.sheet == split && file.kind != SourceKind::kXlsx;  // a workbook may have such a sheet
+    if (is_read_by_rows && std::ranges::count(paths, file.path.string()) == 0) {
+      fail_usage(
+          "{0} marks its rows to score with {1:?} in a column \"split\", but {2} has no such rows. Evaluate the files "
+          "separately, or mark the rows of {2} too",
+          paths.front(), split, file.path.string());
+    }
   }
 }
 

@@ -62,7 +62,11 @@ def test_eval_scores_the_test_rows(mark, arguments):
 def test_eval_drops_no_named_file():
     write("all.csv", rows("TRAINROW", 6, "train") + rows("TESTROW", 4, "test"), "split")
     write("more.csv", rows("EXTRAROW", 2))
-    require_error(rhea("eval", "base", "all.csv,more.csv", *COLUMNS, check=False), "more.csv: no sheet")
+    refusal = rhea("eval", "base", "all.csv,more.csv", *COLUMNS, check=False)
+    require_error(refusal, "but more.csv has no such rows. Evaluate the files separately")
+    write("more.csv", rows("EXTRAROW", 2, "test"), "split")
+    rhea("eval", "base", "all.csv,more.csv", *COLUMNS, "eval.output=scores", "eval.max_new_tokens=4")
+    assert len(read_lines("scores/examples.jsonl")) == 6
 
 
 def test_eval_takes_a_folder_of_subfolders_as_data():
