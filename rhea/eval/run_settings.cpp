@@ -1,10 +1,7 @@
 #include "rhea/eval/run_settings.h"
 
 #include "rhea/core/error.h"
-#include "rhea/core/failure.h"
 #include "rhea/core/log.h"
-#include "rhea/data/sample_formats/chat_record.h"
-#include "rhea/data/split_column.h"
 #include "rhea/data/survey.h"
 #include "rhea/data/table/file_columns.h"
 #include "rhea/data/table/table_dataset.h"
@@ -62,25 +59,11 @@ bool is_table_of(const DatasetConfig& trained, const DatasetConfig& given) {
   return is_table(given) ? names_table_columns(given, *table) : has_table_columns(given, *table);
 }
 
-// Tells how the first record reads as a chat, where its choices are, and whether its answer is a text. Empty without choices.
-std::string quiz_layout(const DatasetConfig& dataset, const ChatRecordReader& reader) {
-  std::string layout;
-  visit_stored_records(dataset_files(dataset, dataset.path), [&](const JsonView& record) {
-    if (const auto schema = reader.find_schema(record); schema && !choice_fields(record).empty()) {
-      const auto answer = record.find(schema->response);
-      layout = fmt::format("{} {} {}", describe_schema(*schema), choice_fields(record), answer && answer->is_string());
-    }
-    return false;
-  });
-  return layout;
-}
-
 // Tells whether the run has learned to write the answers of such records, which are then no multiple choice.
 bool writes_answers_of(const Description& run, const DatasetConfig& given) {
-  const auto read = [&run](const DatasetConfig& data) { return quiz_layout(data, ChatRecordReader(run.dataset.column_map)); };
-  std::string own;
-  failure_of([&] { own = run.is_finetune() && has_local_records(run.dataset) ? read(run.dataset) : ""; });
-  return is_table_of(run.dataset, given) || (!own.empty() && given.column_map.empty() && own == read(given));
+  const std::string own = spec_of(run.dataset).quiz_layout;
+  return is_table_of(run.dataset, given) ||
+         (!own.empty() && given.column_map.empty() && own == quiz_layout(given, run.dataset.column_map));
 }
 
 // Several models may read different ones of the inputs that are named.

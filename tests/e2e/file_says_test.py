@@ -146,6 +146,10 @@ def test_a_quiz_is_scored_as_it_was_trained():
     assert "scored as training data" in rhea("eval", "run", data, "task.answer={{ answer }}").stderr
     other = write("mmlu.jsonl", [{"question": f"{i}?", "choices": ["hen", "ox"], "answer": i % 2} for i in range(4)])
     assert "detected multiple choice" in rhea("eval", "run", other).stderr
+    Path(data).unlink()
+    Path("run/adapter").rename("moved")
+    new = write("new.csv", [{"question": f"{i}?", "A": "cat", "B": "dog", "answer": "AB"[i % 2]} for i in range(20, 24)])
+    assert evaluate("moved", new)["task"] != "multiple_choice"
 
 
 def test_a_list_of_texts_needs_its_meaning():

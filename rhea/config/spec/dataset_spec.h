@@ -67,6 +67,7 @@ struct DatasetSpec {
   RowLengths longest = {};
   std::vector<std::string> picture_columns = {};        // among the inputs of the table
   std::map<std::string, std::string> hub_commits = {};  // of the datasets and the teacher, by their names on the hub
+  std::string quiz_layout = {};                         // eval/tasks/detect_choices.h; empty: the records have no choices
 
   // The rest is not saved.
   bool is_resumed = false;    // all of the above is what the run saved

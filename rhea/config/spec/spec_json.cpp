@@ -24,6 +24,7 @@ void visit_shared_members(auto& data, const auto& visit) {
   visit("longest_prompt", data.longest.prompt);
   visit("longest_response", data.longest.response);
   visit("picture_columns", data.picture_columns);
+  visit("quiz_layout", data.quiz_layout);
 }
 
 void visit_members(DatasetSpec& data, const auto& visit) {

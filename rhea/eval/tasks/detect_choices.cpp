@@ -1,15 +1,19 @@
 #include "rhea/eval/tasks/detect_choices.h"
 
+#include "rhea/core/failure.h"
 #include "rhea/core/json_view.h"
 #include "rhea/core/log.h"
+#include "rhea/core/log_filter.h"
 #include "rhea/core/text.h"
 #include "rhea/data/readers/field_names.h"
+#include "rhea/data/resolved_dataset.h"
+#include "rhea/data/sample_formats/chat_record.h"
 #include "rhea/data/sample_formats/column_map.h"
 #include "rhea/data/sample_formats/detect_format.h"
 #include "rhea/data/sample_formats/record_fields.h"
 #include "rhea/hub/bodies/members.h"
 
-#include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <cctype>
@@ -257,6 +261,23 @@ std::vector<std::string> choice_fields(const JsonView& record) {
   const auto list = layout.list.empty() ? std::nullopt : find_field(record, layout.list);
   const bool has_list = list && (!layout.answer.empty() || !text_list(*list).empty());  // a logged call has "options" too
   return has_list ? std::vector{layout.list} : layout.columns;
+}
+
+std::string quiz_layout(const DatasetConfig& dataset, const std::vector<std::string>& column_map) {
+  const LogFilter said_when_read(LogFilter::Drops::kAll);
+  std::string layout;
+  failure_of([&] {  // whoever reads the data reports it
+    const ChatRecordReader reader(column_map);
+    visit_stored_records(dataset_files(dataset, dataset.path), [&](const JsonView& record) {
+      if (const auto schema = reader.find_schema(record); schema && !choice_fields(record).empty()) {
+        const auto answer = record.find(schema->response);
+        layout = fmt::format("prompt={} input={} response={} choices={} is_text={}", schema->prompt, schema->input,
+                             schema->response, fmt::join(choice_fields(record), ","), answer && answer->is_string());
+      }
+      return false;
+    });
+  });
+  return layout;
 }
 
 TaskConfig with_detected_choices(const DatasetConfig& dataset, TaskConfig task) {

@@ -14,4 +14,8 @@ TaskConfig with_detected_choices(const DatasetConfig& dataset, TaskConfig task);
 // Returns the paths of the fields that hold the record's choices; none if it has no choices.
 std::vector<std::string> choice_fields(const JsonView& record);
 
+// Tells how the first record reads as a chat, where its choices are, and whether its answer is a text. Empty without choices.
+// Runs store this text, so it must not change.
+std::string quiz_layout(const DatasetConfig& dataset, const std::vector<std::string>& column_map);
+
 }  // namespace rhea

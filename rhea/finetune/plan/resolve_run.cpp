@@ -14,6 +14,7 @@
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/survey.h"
 #include "rhea/data/table/table_dataset.h"
+#include "rhea/eval/tasks/detect_choices.h"
 #include "rhea/finetune/classifier/label_table.h"
 #include "rhea/finetune/pictures/picture_plan.h"
 #include "rhea/finetune/plan/chat_survey.h"
@@ -184,6 +185,15 @@ void drop_what_does_not_fit(DatasetConfig& dataset, const KeyTable& keys) {
   }
 }
 
+// rhea eval scores such records on the answers that the model writes, and not as multiple choice.
+void record_quiz_layout(DatasetConfig& dataset) {
+  DatasetSpec spec = spec_of(dataset);
+  if (!spec.is_resumed && !is_table(dataset) && (spec.stamp != 0 || std::ranges::none_of(dataset.path, is_hub_dataset))) {
+    spec.quiz_layout = quiz_layout(dataset, dataset.column_map);
+    set_spec(dataset, std::move(spec));
+  }
+}
+
 void resolve_finetune(FinetuneConfig& config, const KeyTable& keys, const RunPlace* place) {
   require_reward_directory(config);
   if (takes_rate_from_model(config)) {
@@ -201,6 +211,7 @@ void resolve_finetune(FinetuneConfig& config, const KeyTable& keys, const RunPla
   } else {
     resolve_new_finetune(config, keys, earlier);
   }
+  record_quiz_layout(config.dataset);
   limit_chats(config.dataset, 0);  // their whole lengths choose training.seq_len
   resolve_sequence_length(config, keys, earlier, length_facts(config, place));
   if (!earlier.saved && !earlier.position) {
