@@ -2,6 +2,7 @@
 #include "rhea/config/run_config.h"
 #include "rhea/config/scaling/auto_settings.h"
 #include "rhea/config/spec/column_kind.h"
+#include "rhea/config/spec/dataset_spec.h"
 #include "rhea/config/train_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
@@ -105,7 +106,7 @@ void check_table_keys(const DatasetConfig& dataset) {
   if (dataset.inputs.empty()) {
     return;
   }
-  if (!dataset.column_map.empty() || dataset.prompt_template != DatasetConfig().prompt_template) {
+  if ((!dataset.column_map.empty() && !maps_only_mark(dataset)) || dataset.prompt_template != DatasetConfig().prompt_template) {
     fail_usage("dataset.inputs and dataset.outputs replace dataset.column_map and dataset.prompt_template: leave those out");
   }
   if (dataset.format != "auto" && dataset.format != "chat") {

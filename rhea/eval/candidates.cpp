@@ -14,6 +14,7 @@
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/split_column.h"
 #include "rhea/data/table/table_dataset.h"
+#include "rhea/data/table/table_format.h"
 #include "rhea/eval/common_examples.h"
 #include "rhea/eval/comparison/start_model.h"
 #include "rhea/eval/constraints/forbidden_answers.h"
@@ -422,6 +423,9 @@ std::vector<Candidate> build_candidates(const EvalConfig& config, std::vector<De
   std::vector<EvalConfig> configs = config.dataset.path.empty()
                                         ? on_validation_sets(config, descriptions)
                                         : config_of_each_model(with_picture_reader(on_test_split(config), models), descriptions);
+  if (!config.dataset.path.empty()) {
+    reject_unclear_marks(configs.front().dataset);
+  }
   adopt_scoring(configs, models);
   const bool matches_examples = have_own_splits(configs);
   std::vector<Candidate> candidates;

@@ -53,7 +53,7 @@ bool has_other_prompts(const DatasetConfig& trained, DatasetConfig scored) {
       return true;
     }
   }
-  return has_other_map && !trained.column_map.empty() && has_mapped_columns(scored);
+  return has_other_map && !trained.column_map.empty() && !is_table(trained) && has_mapped_columns(scored);
 }
 
 // Returns the size of the local files that are read for a path, a pattern or a sheet. Any other name may be on the hub, which is

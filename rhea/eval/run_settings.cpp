@@ -78,6 +78,9 @@ void adopt_table(const std::string& run, const DatasetConfig& trained, DatasetCo
   given.inputs = has_own_inputs ? table.inputs : renamed_inputs(given.inputs, table.inputs);
   given.outputs = renamed_outputs(given.outputs, table.output_names());
   given.table_schema = trained.table_schema;
+  if (given.column_map.empty() && is_table(trained)) {
+    given.column_map = trained.column_map;
+  }
   given.constrain_copies = given.constrain_copies && trained.constrain_copies;
 }
 
@@ -87,7 +90,8 @@ void adopt_run_settings(const std::string& run, const DatasetConfig& trained, Ev
   DatasetConfig adopted = config.dataset;
   const bool is_table_as_chats = is_table(adopted) && adopted.format == "chat";  // as every table is read
   const bool has_own_format = adopted.format != defaults.format && !is_table_as_chats;
-  if (has_own_format || !adopted.column_map.empty() || adopted.prompt_template != defaults.prompt_template ||
+  const bool has_own_map = !adopted.column_map.empty() && !(maps_only_mark(adopted) && is_table_of(trained, adopted));
+  if (has_own_format || has_own_map || adopted.prompt_template != defaults.prompt_template ||
       adopted.text_key != defaults.text_key || !adopted.document_start.empty() || has_task_templates(config)) {
     return;
   }
@@ -99,7 +103,7 @@ void adopt_run_settings(const std::string& run, const DatasetConfig& trained, Ev
   if (is_table(config.dataset)) {
     return;
   }
-  adopted.column_map = trained.column_map;
+  adopted.column_map = is_table(trained) ? defaults.column_map : trained.column_map;
   adopted.add_bos = trained.add_bos;
   try {
     if (trained.format.starts_with("preference")) {

@@ -5,8 +5,9 @@ import io
 import json
 
 import pytest
+from program import rhea
 from record_files import assistant, run, user, write
-from tiny_base import CHATML
+from tiny_base import CHATML, read_lines
 
 ERRORS = [
     '{"error": "Rate limit exceeded", "status": 429}',
@@ -126,6 +127,45 @@ def test_a_flat_log_loses_its_failed_calls(tmp_path):
     records.append({"messages": [user("Lost")], "response": "Ye", "error": "ReadTimeout"})
     data = write(tmp_path, "a.jsonl", records)
     assert '"error" says that the call has failed' in inspect(tmp_path, 1, data, "dataset.column_map=mark=error").stderr
+
+
+TABLE = ["dataset.inputs=question", "dataset.outputs=answer"]
+
+
+def errors_csv(folder, *rows):
+    return write(folder, "t.csv", as_csv([["question", "answer", "error"], *([f"Q{i}", *row] for i, row in enumerate(rows))]))
+
+
+def test_a_table_takes_a_setting_for_each_reading_of_a_mark(tmp_path):
+    data = errors_csv(tmp_path, ["Yes.", ""], *[["Oops", "ReadTimeout"]] * 3)
+    for command in "data inspect", "eval":
+        refusal = run(tmp_path, command, data, *TABLE, check=False)
+        assert refusal.returncode == 2 and "dataset.column_map=mark=error" in refusal.stderr
+    inspect(tmp_path, 1, data, *TABLE, "dataset.column_map=mark=error")
+    inspect(tmp_path, 4, data, *TABLE, "dataset.column_map=mark=")
+
+
+def test_an_error_in_most_rows_of_a_table_is_data(tmp_path):
+    inspect(tmp_path, 4, errors_csv(tmp_path, ["Yes.", ""], *([f"Declare x{i}.", "TypeError"] for i in range(3))), *TABLE)
+
+
+def test_a_table_run_keeps_its_reading_of_a_mark(tmp_path):
+    data = errors_csv(tmp_path, *([f"Yes {i}.", ""] for i in range(3)), ["Oops", "ReadTimeout"])
+    run(tmp_path, "finetune", data, *TABLE, "dataset.column_map=mark=error", "training.steps=1", "job.dump_folder=run")
+    assert "using the model's columns" in inspect(tmp_path, 3, data, "model.path=run", "adapter.replay=0").stderr
+    kept = inspect(tmp_path, 4, data, "model.path=run", "adapter.replay=0", "dataset.column_map=mark=")
+    assert "using the model's columns" in kept.stderr
+    rhea("eval", "run", data, "eval.output=scores", "eval.max_new_tokens=2", cwd=tmp_path)
+    assert len(read_lines(tmp_path / "scores/examples.jsonl")) == 3
+
+
+def test_a_table_run_resumes_whatever_its_unused_columns_are_called(tmp_path):
+    """The renamed column stands for a run of a release that did not ask."""
+    table = "question,answer,remark\nA?,a,\nB?,b,\nC?,c,TypeError\n"
+    settings = [*TABLE, "job.dump_folder=run", "eval.enable=false"]
+    run(tmp_path, "finetune", write(tmp_path, "t.csv", table), *settings, "training.steps=1")
+    run(tmp_path, "finetune", write(tmp_path, "t.csv", table.replace("remark", "error")), *settings, "training.steps=2")
+    assert (tmp_path / "run/checkpoint/step-2").is_dir()
 
 
 def test_a_text_in_error_may_be_data(tmp_path):

@@ -55,6 +55,10 @@ bool may_have_several_outputs(const DatasetConfig& dataset) {
   return dataset.outputs.size() > 1 || std::ranges::count(dataset.outputs, "*") > 0;
 }
 
+bool maps_only_mark(const DatasetConfig& dataset) {
+  return dataset.column_map.size() == 1 && dataset.column_map.front().starts_with("mark=");
+}
+
 bool reads_pictures(const DatasetConfig& dataset) {
   return dataset.spec != nullptr && dataset.spec->has_pictures && dataset.read_pictures;
 }

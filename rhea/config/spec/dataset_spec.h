@@ -93,6 +93,9 @@ bool refines_task(const DatasetConfig& dataset);
 
 bool may_have_several_outputs(const DatasetConfig& dataset);
 
+// That is the only column map that a table can have.
+bool maps_only_mark(const DatasetConfig& dataset);
+
 bool reads_pictures(const DatasetConfig& dataset);
 void set_has_pictures(DatasetConfig& dataset, bool has_pictures);
 

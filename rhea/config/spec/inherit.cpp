@@ -102,6 +102,7 @@ std::optional<DatasetConfig> offered_columns(const DatasetConfig& trained, const
   if (const auto table = trained_table(trained); table && (dataset.format == "auto" || dataset.format == "chat")) {
     offered.inputs = table->inputs;
     offered.outputs = table->output_names();
+    offered.column_map = trained.outputs.empty() ? offered.column_map : trained.column_map;
     return offered;
   }
   offered.column_map = spec_of(trained).parent_column_map;
@@ -150,7 +151,8 @@ void adopt_loaded_run(TrainConfig& config, KeyTable& keys, const LoadedRun& load
 
 std::optional<DatasetConfig> with_parent_columns(DatasetConfig dataset, const KeyTable& keys, const ParentModel& parent) {
   const std::optional<DatasetConfig> offered = offered_columns(parent.dataset, dataset);
-  if (!offered || gives_columns(keys) || names_columns(dataset)) {
+  const bool only_adds_mark = offered && !offered->inputs.empty() && dataset.inputs.empty() && maps_only_mark(dataset);
+  if (!offered || (!only_adds_mark && (gives_columns(keys) || names_columns(dataset)))) {
     return std::nullopt;
   }
   inherit_keys(InChild::kWithColumns, *offered, keys, dataset);
@@ -206,7 +208,8 @@ bool recognizes_examples(const DatasetConfig& dataset, const ParentModel& parent
   if (refines_task(dataset) || refines_task(trained) || trained.format == "text") {
     return true;
   }
-  return dataset.inputs.empty() == trained.inputs.empty() && dataset.column_map == trained.column_map;
+  return dataset.inputs.empty() == trained.inputs.empty() &&
+         (!dataset.inputs.empty() || dataset.column_map == trained.column_map);
 }
 
 }  // namespace rhea

@@ -56,8 +56,6 @@ bool tells_of_failure(const JsonView& record, const std::string& name) {
   return is_spelling_of(name, {"success", "ok"}) && (is_spelling_of(value, {"false"}) || value == "0");
 }
 
-constexpr std::string_view kSaysFailed = "says that the call has failed";
-
 std::string defect_by_mark(const std::string& name, std::string_view says) {
   return fmt::format("{:?} {}. If that column means something else, rename it", name, says);
 }
@@ -160,6 +158,11 @@ bool is_unclear_mark(const JsonView& record, const std::string& name) {
   return tells_of_failure(record, name) && std::ranges::none_of(record.names(), confirms_it);
 }
 
+void fail_unclear_mark(std::string_view place, const std::string& name, const ColumnMap& columns, std::string_view says) {
+  fail_usage("{}: {:?} {}, or is only data. To skip such rows, add {}. To train on them too, add {}", place, name, says,
+             columns.setting_with({{"mark", name}}), columns.setting_with({{"mark", ""}}));
+}
+
 std::string ending_defect(const JsonView& record, std::span<const std::string> unused) {
   const auto found = std::ranges::find_if(unused, std::bind_front(tells_of_early_end, record));
   return found == unused.end() ? "" : fmt::format("{:?} says that the response was cut off or refused", *found);
@@ -170,7 +173,7 @@ std::string failure_defect(const JsonView& record, std::span<const std::string> 
   if (found == unused.end()) {
     return ending_defect(record, unused);
   }
-  if (is_unclear_mark(record, *found)) {  // tables and pairs have no mark in a column map
+  if (is_unclear_mark(record, *found)) {  // pairs have no mark in a column map
     fail_usage("{}: {:?} {}, or is only data. Remove such rows, or rename it", record.file(), *found, kSaysFailed);
   }
   return defect_by_mark(*found, kSaysFailed);
@@ -188,8 +191,7 @@ std::string marked_defect(const JsonView& record, std::span<const std::string> u
     const bool is_unclear = is_unclear_mark(record, name) || (!is_status_column(name) && origin.has_named_columns);
     const std::string_view says = is_bad ? "is false, which marks the response as bad" : kSaysFailed;
     if (is_unclear && named == "mark" && !origin.has_request && !origin.has_reply) {
-      fail_usage("{}: {:?} {}, or is only data. To skip such rows, add {}. To train on them too, add {}", record.file(), name,
-                 says, columns.setting_with({{"mark", name}}), columns.setting_with({{"mark", ""}}));
+      fail_unclear_mark(record.file(), name, columns, says);
     }
     return defect_by_mark(name, says);
   }

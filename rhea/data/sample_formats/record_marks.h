@@ -11,6 +11,8 @@
 
 namespace rhea {
 
+inline constexpr std::string_view kSaysFailed = "says that the call has failed";
+
 struct ChatOrigin {
   bool has_request = false;        // the prompt was taken out of an envelope
   bool has_reply = false;          // likewise the response
@@ -19,6 +21,9 @@ struct ChatOrigin {
 
 // Tells whether the field may mark a failed call or be data: a status such as "cancelled", or plain text in "error".
 bool is_unclear_mark(const JsonView& record, const std::string& name);
+// Throws UsageError with a setting for each reading.
+[[noreturn]] void fail_unclear_mark(std::string_view place, const std::string& name, const ColumnMap& columns,
+                                    std::string_view says = kSaysFailed);
 
 // A finish reason says that the response was cut off or refused.
 std::string ending_defect(const JsonView& record, std::span<const std::string> unused);

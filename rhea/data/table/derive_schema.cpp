@@ -88,7 +88,7 @@ void visit_understood_rows(const TableRecords& rows, const DatasetConfig& datase
   bool has_rows = false;
   for (std::size_t file = 0; file < rows.files().size(); ++file) {
     rows.visit_file(file, [&](const JsonView& record) {
-      const std::string defect = mark_of_row(record, dataset.inputs, outputs);
+      const std::string defect = mark_of_row(record, dataset.inputs, outputs, dataset.column_map);
       if (defect.empty()) {
         has_rows = true;
         visit(record, rows.files()[file]);

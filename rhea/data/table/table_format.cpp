@@ -1,6 +1,8 @@
 #include "rhea/data/table/table_format.h"
 
 #include "rhea/chat/messages.h"
+#include "rhea/core/failure.h"
+#include "rhea/core/hash.h"
 #include "rhea/core/text.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/split_records.h"
@@ -12,11 +14,13 @@
 #include "rhea/data/table/predicted_sheet.h"
 #include "rhea/data/table/row_key.h"
 #include "rhea/data/table/table_example.h"
+#include "rhea/data/table/table_records.h"
 #include "rhea/hub/bodies/members.h"
 
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <set>
 
 namespace rhea {
 namespace {
@@ -34,9 +38,30 @@ std::string describe_table_layout(TableSpec spec) {
   return table_spec_json(spec) + (reads_predictions ? " or predictions" : "");
 }
 
+// Beside a response, the marks count as in a chat. Beside other outputs, a status is about the row's subject.
+bool is_one_response(std::span<const std::string> outputs) {
+  return outputs.size() == 1 && is_one_of_fields(outputs.front(), kResponseNames);
+}
+
+// Returns the column that may say that the row's call has failed; empty if none does, or if the row is skipped anyway.
+std::string unclear_mark_of_row(const JsonView& record, const DatasetConfig& dataset) {
+  std::vector<std::string> used = dataset.inputs;
+  used.push_back(dataset.outputs.front());
+  const std::string response = field_text(record, used.back());
+  for (const std::string& name : other_columns(record, used)) {
+    // A cancelled call leaves no response, but a cancelled ticket does.
+    if (is_unclear_mark(record, name) && !is_spelling_of(field_text(record, name), {"cancelled", "canceled", "expired"})) {
+      const bool is_used = !response.empty() && mark_of_row(record, dataset.inputs, dataset.outputs, {}).empty();
+      return is_used && !is_predicted_text(record, response) ? name : "";
+    }
+  }
+  return {};
+}
+
 }  // namespace
 
-std::string mark_of_row(const JsonView& record, std::vector<std::string> inputs, std::span<const std::string> outputs) {
+std::string mark_of_row(const JsonView& record, std::vector<std::string> inputs, std::span<const std::string> outputs,
+                        const std::vector<std::string>& column_map) {
   for (const std::string& column : outputs) {
     if (std::string defect = enclosing_reply_defect(record, column); !defect.empty()) {
       return defect;
@@ -49,22 +74,45 @@ std::string mark_of_row(const JsonView& record, std::vector<std::string> inputs,
   if (outputs.size() == 1) {
     reject_unplaced_draft(record, outputs.front());
   }
-  // Beside a response, the marks count as in a chat. Beside other outputs, a status is about the row's subject.
-  const bool has_response =
-      outputs.size() == 1 && is_one_of_fields(outputs.front(), kResponseNames) && !field_text(record, outputs.front()).empty();
   std::vector<std::string> unused = other_columns(record, inputs);
-  std::erase_if(unused, [&](const std::string& name) {  // such a call leaves no response, but such a ticket does
-    return is_spelling_of(name, {"status"}) && is_spelling_of(field_text(record, name), {"cancelled", "canceled", "expired"});
-  });
+  if (!column_map.empty()) {
+    return marked_defect(record, unused, ColumnMap(column_map), {});
+  }
+  std::erase_if(unused, [&record](const std::string& name) { return is_unclear_mark(record, name); });
+  const bool has_response = is_one_response(outputs) && !field_text(record, outputs.front()).empty();
   return has_response ? failure_defect(record, unused) : ending_defect(record, unused);
 }
 
-TableFormat::TableFormat(TableSpec spec, const TableSpec& in_file, ChatRenderer renderer)
-    : SampleFormat(fmt::format("table {} from {} and {}, {}", describe_table_layout(spec), in_file.inputs, in_file.output_names(),
-                               renderer.describe())),
+void reject_unclear_marks(const DatasetConfig& dataset) {
+  if (!is_one_response(dataset.outputs) || !dataset.column_map.empty()) {
+    return;
+  }
+  std::size_t rows = 0;
+  std::set<std::uint64_t> marked_responses;
+  std::string place;
+  std::string column;
+  const auto add = [&](const JsonView& record) {
+    ++rows;
+    if (const std::string name = unclear_mark_of_row(record, dataset); !name.empty()) {
+      place = place.empty() ? record.file() : place;
+      column = column.empty() ? name : column;
+      marked_responses.insert(xxh64(field_text(record, dataset.outputs.front())));
+    }
+    return true;
+  };
+  failure_of([&] { table_records(dataset)->visit(add); });       // building the dataset reports a damaged record, with advice
+  if (!column.empty() && 2 * marked_responses.size() <= rows) {  // failed calls are few, or leave the same text
+    fail_unclear_mark(place, column, ColumnMap(dataset.column_map));
+  }
+}
+
+TableFormat::TableFormat(TableSpec spec, const TableSpec& in_file, ChatRenderer renderer, std::vector<std::string> column_map)
+    : SampleFormat(fmt::format("table {} from {} and {}{}, {}", describe_table_layout(spec), in_file.inputs,
+                               in_file.output_names(), fmt::join(column_map, " "), renderer.describe())),
       spec_(std::move(spec)),
       inputs_(in_file.inputs),
       outputs_(in_file.output_names()),
+      column_map_(std::move(column_map)),
       spellings_(spec_.outputs.begin(), spec_.outputs.end()),
       renderer_(std::move(renderer)) {}
 
@@ -108,7 +156,7 @@ std::vector<std::string> TableFormat::output_columns(const JsonView& record) con
 
 TableExample TableFormat::read(const JsonView& record) const {
   TableExample row = read_cells(record);
-  row.mark = mark_of_row(record, inputs_, output_columns(record));
+  row.mark = mark_of_row(record, inputs_, output_columns(record), column_map_);
   return row;
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "rhea/chat/chat_renderer.h"
+#include "rhea/config/dataset_config.h"
 #include "rhea/config/spec/table_spec.h"
 #include "rhea/data/sample_formats/sample_format.h"
 #include "rhea/data/table/table_example.h"
@@ -17,8 +18,12 @@ struct TableExample {
 };
 
 // Returns why the row's own marks speak against it; empty if none does. A finish reason beside or around the outputs counts, and
-// beside a single response a status too. Throws UsageError if a mark may also be data.
-std::string mark_of_row(const JsonView& record, std::vector<std::string> inputs, std::span<const std::string> outputs);
+// beside a single response a status too. One that may also be data counts only if the column map has mark=COLUMN.
+std::string mark_of_row(const JsonView& record, std::vector<std::string> inputs, std::span<const std::string> outputs,
+                        const std::vector<std::string>& column_map);
+
+// Throws UsageError if a new table has such a mark and no column map. It is data if most rows have it, with differing responses.
+void reject_unclear_marks(const DatasetConfig& dataset);
 
 using RowVisitor = std::function<void(const TableExample& row, const std::string& place)>;
 using VisitRows = std::function<void(const RowVisitor&)>;  // makes one pass over some rows
@@ -26,7 +31,7 @@ using VisitRows = std::function<void(const RowVisitor&)>;  // makes one pass ove
 class TableFormat : public SampleFormat {
  public:
   // `in_file` is the same table under the names that the records have.
-  TableFormat(TableSpec spec, const TableSpec& in_file, ChatRenderer renderer);
+  TableFormat(TableSpec spec, const TableSpec& in_file, ChatRenderer renderer, std::vector<std::string> column_map = {});
 
   [[nodiscard]] RecordSamples read_samples(const JsonView& record) const override;
   [[nodiscard]] PromptHashes hash_prompt(const JsonView& record) const override;
@@ -50,6 +55,7 @@ class TableFormat : public SampleFormat {
   TableSpec spec_;
   std::vector<std::string> inputs_;
   std::vector<std::string> outputs_;
+  std::vector<std::string> column_map_;
   std::vector<LabelSpellings> spellings_;
   ChatRenderer renderer_;
 };

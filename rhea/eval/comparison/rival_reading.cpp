@@ -2,6 +2,7 @@
 
 #include "rhea/config/key_table.h"
 #include "rhea/config/spec/dataset_spec.h"
+#include "rhea/data/table/table_dataset.h"
 #include "rhea/eval/run_settings.h"
 
 namespace rhea {
@@ -55,6 +56,9 @@ RivalReading read_as_rival(const DescribedModel& start, const DescribedModel& ch
   EvalConfig of_start = config_of_run(start.source.name, start.description, given).value_or(of_child);
   if (of_start.dataset.format == "prompt") {
     of_start.dataset.format = "chat";  // it gets the same prompts, and every response is scored
+  }
+  if (is_table(of_start.dataset) && is_table(of_child.dataset)) {
+    of_start.dataset.column_map = of_child.dataset.column_map;  // whose mark chooses the rows
   }
   const auto prompted = [&](const EvalConfig& config, const DescribedModel& model) {
     return with_prompt_of_finetune(config, model.source, {child.source, start.source}).dataset;

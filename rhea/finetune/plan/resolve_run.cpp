@@ -14,6 +14,8 @@
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/survey.h"
 #include "rhea/data/table/table_dataset.h"
+#include "rhea/data/table/table_format.h"
+#include "rhea/eval/run_data.h"
 #include "rhea/eval/tasks/detect_choices.h"
 #include "rhea/finetune/classifier/label_table.h"
 #include "rhea/finetune/pictures/picture_plan.h"
@@ -91,7 +93,7 @@ void inherit_history(FinetuneConfig& config, const ParentModel& parent) {
   DatasetSpec spec = spec_of(config.dataset);
   if (refines_task(config.dataset) && config.dataset.column_map.empty() && !has_prompt_template(parent.dataset)) {
     const DatasetConfig& trained = parent.dataset;
-    const bool maps_chats = !trained.column_map.empty() && !trained.format.starts_with("preference");
+    const bool maps_chats = !trained.column_map.empty() && !is_table(trained) && !trained.format.starts_with("preference");
     spec.parent_column_map = maps_chats ? trained.column_map : spec_of(trained).parent_column_map;
   }
   spec.knows_trained_examples = spec.knows_trained_examples && recognizes_examples(config.dataset, parent);
@@ -152,6 +154,10 @@ void resolve_new_finetune(FinetuneConfig& config, const KeyTable& keys, const Ea
   if (!earlier.position) {
     reject_unread_question(config.dataset);
     reject_unclear_labels(config.dataset);
+    reject_unclear_marks(config.dataset);
+    if (config.validation.enable && !holds_out_examples(config.validation)) {
+      reject_unclear_marks(validation_dataset(config.dataset, config.validation));
+    }
   }
   check_unseen_pictures(config.dataset, sees_pictures);
   choose_image_tokens(config, keys);
@@ -253,6 +259,9 @@ void survey_pretraining_data(TrainConfig& config, const KeyTable& keys) {
   }
   if (adopt_own_splits(config, keys, /*may_choose_validation=*/false)) {
     survey_dataset(config.dataset);
+  }
+  if (keys.has_key("dataset.column_map")) {
+    reject_unclear_marks(config.dataset);
   }
 }
 

@@ -181,7 +181,7 @@ std::shared_ptr<const SampleFormat> build_format(const DatasetConfig& dataset, c
   if (is_table(dataset)) {
     const TableSpec table = table_spec_of(dataset);
     return std::make_shared<TableFormat>(table, with_file_columns(table, dataset),
-                                         build_chat_renderer(options, tokenizer, tokenizer.file()));
+                                         build_chat_renderer(options, tokenizer, tokenizer.file()), dataset.column_map);
   }
   return build_sample_format(options, tokenizer, tokenizer.file(), read_options(dataset), {.table = table_of_lines(dataset)},
                              chat_limit(dataset, tokenizer));
