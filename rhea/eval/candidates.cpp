@@ -14,6 +14,7 @@
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/split_column.h"
 #include "rhea/data/table/table_dataset.h"
+#include "rhea/data/table/table_format.h"
 #include "rhea/eval/common_examples.h"
 #include "rhea/eval/comparison/start_model.h"
 #include "rhea/eval/constraints/forbidden_answers.h"
@@ -356,7 +357,16 @@ void choose_test_rows(const SplitColumn& column, DatasetConfig& dataset) {
   log_info("scoring the rows whose split is {:?}", split);
   dataset.split = split;
   if (dataset.path.size() == 1 && fs::is_directory(dataset.path.front())) {
-    dataset.path = std::move(paths);
+    dataset.path = paths;
+  }
+  for (const SourceFile& file : dataset_files(dataset, dataset.path)) {
+    const bool is_read_by_rows = file.sheet == split && file.kind != SourceKind::kXlsx;  // a workbook may have such a sheet
+    if (is_read_by_rows && std::ranges::count(paths, file.path.string()) == 0) {
+      fail_usage(
+          "{0} marks its rows to score with {1:?} in a column \"split\", but {2} has no such rows. Evaluate the files "
+          "separately, or mark the rows of {2} too",
+          paths.front(), split, file.path.string());
+    }
   }
 }
 
@@ -413,6 +423,9 @@ std::vector<Candidate> build_candidates(const EvalConfig& config, std::vector<De
   std::vector<EvalConfig> configs = config.dataset.path.empty()
                                         ? on_validation_sets(config, descriptions)
                                         : config_of_each_model(with_picture_reader(on_test_split(config), models), descriptions);
+  if (!config.dataset.path.empty()) {
+    reject_unclear_marks(configs.front().dataset);
+  }
   adopt_scoring(configs, models);
   const bool matches_examples = have_own_splits(configs);
   std::vector<Candidate> candidates;

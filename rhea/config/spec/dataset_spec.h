@@ -67,6 +67,7 @@ struct DatasetSpec {
   RowLengths longest = {};
   std::vector<std::string> picture_columns = {};        // among the inputs of the table
   std::map<std::string, std::string> hub_commits = {};  // of the datasets and the teacher, by their names on the hub
+  std::string quiz_layout = {};                         // eval/tasks/detect_choices.h; empty: the records have no choices
 
   // The rest is not saved.
   bool is_resumed = false;    // all of the above is what the run saved
@@ -91,6 +92,9 @@ std::optional<TableSpec> trained_table(const DatasetConfig& dataset);
 bool refines_task(const DatasetConfig& dataset);
 
 bool may_have_several_outputs(const DatasetConfig& dataset);
+
+// That is the only column map that a table can have.
+bool maps_only_mark(const DatasetConfig& dataset);
 
 bool reads_pictures(const DatasetConfig& dataset);
 void set_has_pictures(DatasetConfig& dataset, bool has_pictures);

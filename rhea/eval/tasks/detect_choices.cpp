@@ -1,14 +1,19 @@
 #include "rhea/eval/tasks/detect_choices.h"
 
+#include "rhea/core/failure.h"
 #include "rhea/core/json_view.h"
 #include "rhea/core/log.h"
+#include "rhea/core/log_filter.h"
 #include "rhea/core/text.h"
 #include "rhea/data/readers/field_names.h"
+#include "rhea/data/resolved_dataset.h"
+#include "rhea/data/sample_formats/chat_record.h"
 #include "rhea/data/sample_formats/column_map.h"
 #include "rhea/data/sample_formats/detect_format.h"
 #include "rhea/data/sample_formats/record_fields.h"
+#include "rhea/hub/bodies/members.h"
 
-#include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <cctype>
@@ -94,6 +99,20 @@ struct ChoiceLayout {
   bool answers_are_texts = true;
 };
 
+// The "options" of a logged call are settings, such as {"temperature": 0.7}. Choices are texts, or have labels such as A.
+bool holds_settings(const JsonView& field) {
+  JsonParser parser;
+  const std::optional<JsonView> object = as_structure(field, parser);
+  if (!object || !object->is_object()) {
+    return false;
+  }
+  const auto members = object->fields();
+  const auto is_choice = [](const auto& member) {
+    return member.first.size() == 1 || member.second.is_string() || member.second.is_null();
+  };
+  return members.size() < 2 || !std::ranges::all_of(members, is_choice);
+}
+
 // Columns a and b may as well be the operands of a sum, so only capitals decide alone.
 bool has_choices(const ChoiceLayout& layout, const FieldPicker& fields) {
   if (layout.columns.empty() || layout.columns.front() == "A") {
@@ -120,6 +139,8 @@ std::optional<ChoiceLayout> find_choice_layout(const JsonView& record, const Col
   } else if (const auto list = fields.value(layout.list); list && list->is_object() && list->has("text")) {
     layout.has_labels = list->has("label");
     layout.list += ".text";
+  } else if (!is_known && canonical_field_name(layout.list) == "options" && (!list || holds_settings(*list))) {
+    layout.list.clear();
   }
   if (!is_known && !has_choices(layout, fields)) {
     return std::nullopt;
@@ -240,6 +261,23 @@ std::vector<std::string> choice_fields(const JsonView& record) {
   const auto list = layout.list.empty() ? std::nullopt : find_field(record, layout.list);
   const bool has_list = list && (!layout.answer.empty() || !text_list(*list).empty());  // a logged call has "options" too
   return has_list ? std::vector{layout.list} : layout.columns;
+}
+
+std::string quiz_layout(const DatasetConfig& dataset, const std::vector<std::string>& column_map) {
+  const LogFilter said_when_read(LogFilter::Drops::kAll);
+  std::string layout;
+  failure_of([&] {  // whoever reads the data reports it
+    const ChatRecordReader reader(column_map);
+    visit_stored_records(dataset_files(dataset, dataset.path), [&](const JsonView& record) {
+      if (const auto schema = reader.find_schema(record); schema && !choice_fields(record).empty()) {
+        const auto answer = record.find(schema->response);
+        layout = fmt::format("prompt={} input={} response={} choices={} is_text={}", schema->prompt, schema->input,
+                             schema->response, fmt::join(choice_fields(record), ","), answer && answer->is_string());
+      }
+      return false;
+    });
+  });
+  return layout;
 }
 
 TaskConfig with_detected_choices(const DatasetConfig& dataset, TaskConfig task) {
