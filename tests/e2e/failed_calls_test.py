@@ -145,10 +145,6 @@ def test_a_table_takes_a_setting_for_each_reading_of_a_mark(tmp_path):
     inspect(tmp_path, 4, data, *TABLE, "dataset.column_map=mark=")
 
 
-def test_an_error_in_most_rows_of_a_table_is_data(tmp_path):
-    inspect(tmp_path, 4, errors_csv(tmp_path, ["Yes.", ""], *([f"Declare x{i}.", "TypeError"] for i in range(3))), *TABLE)
-
-
 def test_a_table_run_keeps_its_reading_of_a_mark(tmp_path):
     data = errors_csv(tmp_path, *([f"Yes {i}.", ""] for i in range(3)), ["Oops", "ReadTimeout"])
     run(tmp_path, "finetune", data, *TABLE, "dataset.column_map=mark=error", "training.steps=1", "job.dump_folder=run")

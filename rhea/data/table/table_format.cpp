@@ -2,7 +2,6 @@
 
 #include "rhea/chat/messages.h"
 #include "rhea/core/failure.h"
-#include "rhea/core/hash.h"
 #include "rhea/core/text.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/split_records.h"
@@ -20,7 +19,6 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <set>
 
 namespace rhea {
 namespace {
@@ -87,21 +85,15 @@ void reject_unclear_marks(const DatasetConfig& dataset) {
   if (!is_one_response(dataset.outputs) || !dataset.column_map.empty()) {
     return;
   }
-  std::size_t rows = 0;
-  std::set<std::uint64_t> marked_responses;
   std::string place;
   std::string column;
-  const auto add = [&](const JsonView& record) {
-    ++rows;
-    if (const std::string name = unclear_mark_of_row(record, dataset); !name.empty()) {
-      place = place.empty() ? record.file() : place;
-      column = column.empty() ? name : column;
-      marked_responses.insert(xxh64(field_text(record, dataset.outputs.front())));
-    }
-    return true;
+  const auto has_none = [&](const JsonView& record) {
+    column = unclear_mark_of_row(record, dataset);
+    place = column.empty() ? "" : record.file();
+    return column.empty();
   };
-  failure_of([&] { table_records(dataset)->visit(add); });       // building the dataset reports a damaged record, with advice
-  if (!column.empty() && 2 * marked_responses.size() <= rows) {  // failed calls are few, or leave the same text
+  failure_of([&] { table_records(dataset)->visit(has_none); });  // building the dataset reports a damaged record, with advice
+  if (!column.empty()) {
     fail_unclear_mark(place, column, ColumnMap(dataset.column_map));
   }
 }

@@ -22,7 +22,7 @@ struct TableExample {
 std::string mark_of_row(const JsonView& record, std::vector<std::string> inputs, std::span<const std::string> outputs,
                         const std::vector<std::string>& column_map);
 
-// Throws UsageError if a new table has such a mark and no column map. It is data if most rows have it, with differing responses.
+// Throws UsageError if a new table has such a mark and no column map.
 void reject_unclear_marks(const DatasetConfig& dataset);
 
 using RowVisitor = std::function<void(const TableExample& row, const std::string& place)>;
