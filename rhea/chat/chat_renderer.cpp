@@ -323,8 +323,7 @@ ChatInput ChatRenderer::prepare(Chat chat, std::set<std::string>& warnings) cons
       }
       message = without_reasoning(message);
     }
-    const bool is_reference = options_.keeps_generation_prompt && is_assistant(message);  // which is not trained on
-    checker_.check(is_reference ? with_field(message, "weight", 0) : message, warnings);
+    checker_.check(message, warnings);
     if (!format_->problem.empty() && is_trained_response(message) && has_calls(message)) {
       fail("{}. Choose another with dataset.chat_template", format_->problem);
     }

@@ -191,12 +191,12 @@ def commands_agree(folder):
         "--nproc",
         "1",
     ]
-    broken = write(folder, "b.jsonl", '{"prompt": "a", "completion": "b"}\n{"messages": [{"role": "assistant"}]}\n')
+    broken = write(folder, "b.jsonl", '{"prompt": "a", "completion": "b"}\n{"messages": [{"role": "user"}]}\n')
     for command in (["finetune"], ["validate"], ["data", "inspect", "run/config.toml"]):
         log = run(folder, path, *settings, command=command).stderr
         says(log, "\u2039user:\\x1b[31mRed?<|im_end|>assistant:\u203aYes<|im_end|>", "3 of 3 validation examples are exact")
         require(re.search(r"WARN .* 66\.67 % of the target tokens", log) and "\x1b" not in log, log)
-        says(run(folder, broken, "job.dump_folder=other", command=command, fails=True).stderr, "b.jsonl:2", "response is missing")
+        says(run(folder, broken, "job.dump_folder=other", command=command, fails=True).stderr, "b.jsonl:2", "text is missing")
     pathlib.Path(folder, "model/chat_template.jinja").unlink()
     says(run(folder, path, command=["validate"], fails=True).stderr, "dataset.chat_template=chatml")
 

@@ -1,16 +1,11 @@
 #include "rhea/chat/normalize/content_checks.h"
 
-#include "rhea/chat/messages.h"
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/core/text.h"
 
-namespace rhea {
+#include <fmt/format.h>
 
-void check_response(std::string_view response, std::set<std::string>& warnings) {
-  if (trimmed(response).empty()) {
-    warnings.emplace("a response is empty, which trains the model to say nothing");
-  }
-}
+namespace rhea {
 
 MessageChecker::MessageChecker(const Tokenizer& tokenizer) {
   for (std::int32_t id = 0; id < tokenizer.vocab_size(); ++id) {
@@ -33,9 +28,6 @@ void MessageChecker::check(const jinja::Value& message, std::set<std::string>& w
   }
   if (string_field(message, "role") == "user" && trimmed(content).empty()) {
     warnings.emplace("a user message is empty");
-  }
-  if (is_assistant(message) && !is_masked(message) && !get_field(message, "tool_calls").truth()) {
-    check_response(content, warnings);
   }
 }
 

@@ -10,14 +10,11 @@
 
 namespace rhea {
 
-// Adds a warning if the response is empty.
-void check_response(std::string_view response, std::set<std::string>& warnings);
-
 class MessageChecker {
  public:
   explicit MessageChecker(const Tokenizer& tokenizer);
 
-  // Adds warnings for an unknown role, a special token in the content, and what check_response() finds.
+  // Adds warnings for a special token in the content and for an empty user message.
   void check(const jinja::Value& message, std::set<std::string>& warnings) const;
 
  private:

@@ -102,10 +102,8 @@ Value require_content(const Value& message) {
   if (!get_field(message, "content").is_none()) {
     return message;
   }
-  if (!get_field(message, "tool_calls").truth()) {
-    jinja::refuse(
-        "the {} is missing: \"content\" is null or absent, and there are no \"tool_calls\". Fill it in or remove the example",
-        is_assistant(message) ? "assistant's response" : "message's text");
+  if (!is_assistant(message) && !get_field(message, "tool_calls").truth()) {
+    jinja::refuse("the message's text is missing: \"content\" is null or absent. Fill it in or remove the example");
   }
   return with_field(message, "content", "");
 }

@@ -12,7 +12,8 @@ namespace rhea {
 std::string_view canonical_role(std::string_view role);
 
 // Normalizes the role, content parts, tool calls and weight; other keys pass through. Returns several messages if the content
-// holds tool results. Throws jinja::Problem for missing or non-text content and for malformed tool calls.
+// holds tool results. A response without content is empty. Throws jinja::Problem for other missing content, for non-text content
+// and for malformed tool calls.
 std::vector<jinja::Value> normalize_message(jinja::Value message);
 
 // Parses a string as JSON and returns other values unchanged. Throws jinja::Problem that names `what`.

@@ -566,6 +566,9 @@ ChatRecord ChatRecordReader::read(const JsonView& record) const {
     defect = defect.empty() ? marked_defect(record, chat.unused_fields, columns_, chat.origin) : defect;
     defect = defect.empty() ? chat_defect(record, chat.unused_fields, chat.messages, chat.origin) : defect;
   }
+  if (defect.empty() && !reads_prompts_) {
+    defect = empty_response_defect(chat.messages);
+  }
   return defect.empty() ? std::move(chat) : ChatRecord{.defect = std::move(defect)};
 }
 

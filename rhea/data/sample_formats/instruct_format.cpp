@@ -1,6 +1,5 @@
 // Prompts and answers: a template makes the prompt of a row's fields, and the field "output" is the answer.
 #include "rhea/chat/chat_template.h"
-#include "rhea/chat/normalize/content_checks.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/data/readers/field_names.h"
@@ -51,7 +50,8 @@ class InstructFormat : public SampleFormat {
   }
 
   [[nodiscard]] RecordSamples read_samples(const JsonView& row) const override {
-    const std::string_view output = columns_.require(row, "output").string();
+    const auto cell = find_field(row, columns_.column_of("output"));
+    const std::string_view output = cell && cell->is_null() ? "" : columns_.require(row, "output").string();
     Sample sample{.text = ""};
     for (const std::string_view name : row.names()) {
       if (row.has(name) && !uses_field(row, name)) {
@@ -70,12 +70,10 @@ class InstructFormat : public SampleFormat {
     } catch (const Error& error) {
       throw PromptTemplateError(row, error);
     }
-    if (train_on_ != TrainOn::kAll) {
+    if (train_on_ != TrainOn::kAll || output.empty()) {  // an empty output leaves no target
       // A last space joins a word, but is a token of its own before a digit. Prompts end before it, so the model must write it.
       const std::size_t space = sample.text.ends_with(' ') && !output.empty() ? 1 : 0;
       sample.targets = {{sample.text.size() - space, sample.text.size() + output.size()}};
-    } else {
-      check_response(output, sample.warnings);  // elsewhere, an empty one leaves no target
     }
     sample.text += output;
     return {.samples = {std::move(sample)}, .hashes = hash_exchange(prompt_cells(row), output)};

@@ -202,7 +202,11 @@ class PairReader {
     if (is_logged_ && std::ranges::any_of(pair_.chats.front(), is_cut)) {
       return "a logged body is cut short";
     }
-    const std::string defect = reading_->checks_media ? media_defect(*record_, pair_.unused_fields, pair_.chats.front()) : "";
+    const auto& [chosen, rejected] = pair_.chats;
+    const auto [in_chosen, in_rejected] = std::ranges::mismatch(chosen, rejected, jinja::equal);  // where their prompt ends
+    std::string defect = reading_->checks_media ? media_defect(*record_, pair_.unused_fields, chosen) : "";
+    defect = defect.empty() ? empty_response_defect({in_chosen, chosen.end()}) : defect;
+    defect = defect.empty() ? empty_response_defect({in_rejected, rejected.end()}) : defect;
     return defect.empty() ? failure_defect(*record_, pair_.unused_fields) : defect;
   }
 

@@ -40,6 +40,9 @@ std::string marked_defect(const JsonView& record, std::span<const std::string> u
 std::string chat_defect(const JsonView& record, std::span<const std::string> unused, std::span<const jinja::Value> messages,
                         const ChatOrigin& origin);
 
+// A response that is not masked, in any turn, has neither calls nor text after its reasoning.
+std::string empty_response_defect(std::span<const jinja::Value> messages);
+
 // A prompt holds a medium, or has a place for one that the record names.
 std::string media_defect(const JsonView& record, std::span<const std::string> unused, std::span<const jinja::Value> messages);
 

@@ -167,14 +167,17 @@ TEST_F(FormatsTest, RowsWithoutATargetAreLeftOutAndCounted) {
                                 (folder_ / "rows.jsonl").string() + ":");
 }
 
-TEST_F(FormatsTest, AnEmptyOutputThatIsLeftOutIsNotSaidToBeTrained) {
-  ::testing::internal::CaptureStderr();
-  const std::string empty = R"({"instruction":"a","output":""})"
-                            "\n";
-  EXPECT_EQ(documents_of(empty + good_row("instruct") + "\n", {.name = "instruct"}).size(), 1U);
-  const std::string warning = ::testing::internal::GetCapturedStderr();
-  EXPECT_THAT_SAYS(warning, "1 records are left out: they have nothing to train on");
-  EXPECT_EQ(warning.find("say nothing"), std::string::npos);
+TEST_F(FormatsTest, AMissingOutputIsLeftOutAndCounted) {
+  const std::string rows = R"({"instruction":"a","output":""})"
+                           "\n"
+                           R"({"instruction":"a","output":null})"
+                           "\n";
+  for (const TrainOn train_on : {TrainOn::kAssistant, TrainOn::kAll}) {
+    ::testing::internal::CaptureStderr();
+    EXPECT_EQ(documents_of(rows + good_row("instruct") + "\n", {.name = "instruct", .train_on = train_on}).size(), 1U);
+    const std::string warning = ::testing::internal::GetCapturedStderr();
+    EXPECT_THAT_SAYS(warning, "2 records are left out: they have nothing to train on");
+  }
 }
 
 TEST_F(FormatsTest, ADataSetOfWhichNothingIsLeftSaysWhy) {
@@ -254,9 +257,9 @@ TEST_F(FormatsTest, WrongRowsAreNamedWithTheirPlace) {
   EXPECT_THAT_SAYS(message_of(R"({"messages":[]})", kChat), place + "messages: the list has no messages");
   EXPECT_THAT_SAYS(message_of(R"({"messages":[{"content":"Hi"}]})", kChat),
                    place + "messages[0]: expected an object with \"role\"");
-  for (const char* none : {R"({"role":"assistant"})", R"({"role":"assistant","content":null})"}) {
+  for (const char* none : {R"({"role":"user"})", R"({"role":"user","content":null})"}) {
     EXPECT_THAT_SAYS(message_of(fmt::format(R"({{"messages":[{}]}})", none), kChat),
-                     place + "messages[0]: the assistant's response is missing");
+                     place + "messages[0]: the message's text is missing");
   }
   EXPECT_THAT_SAYS(message_of(R"({"messages":[{"role":7,"content":"Hi"}]})", kChat),
                    place + "messages[0].role: expected a string");

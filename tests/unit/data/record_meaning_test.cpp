@@ -119,6 +119,27 @@ TEST(ChatRecords, APromptEndsWithItsReference) {
   }
 }
 
+TEST(ChatRecords, AMissingResponseIsSkippedUnlessItIsContext) {
+  const auto pair_defect_in = [](const std::string& json) {
+    return read_pair(ParsedJson(with_messages(json)).top(), pair_columns({}), ReadOptions()).defect;
+  };
+  for (const char* fields : {R"("content": null)", R"("name": "Ann")", R"("content": "")", R"("content": " ")",
+                             R"("reasoning_content": "Hm.")", R"("content": "<think>Hm.</think>")"}) {
+    SCOPED_TRACE(fields);
+    const std::string none = fmt::format(R"(@user(A), {{"role": "assistant", {}}})", fields);
+    const std::string last = fmt::format(R"({{"messages": [{}]}})", none);
+    for (const std::string& defect :
+         {chat_in(last).defect, chat_in(fmt::format(R"({{"messages": [{}, @user(B), @assistant(C)]}})", none)).defect,
+          pair_defect_in(fmt::format(R"({{"chosen": [{}], "rejected": [@user(A), @assistant(B)]}})", none)),
+          pair_defect_in(fmt::format(R"({{"chosen": [@user(A), @assistant(B)], "rejected": [{}]}})", none))}) {
+      EXPECT_EQ(defect, "a response is empty");
+    }
+    EXPECT_EQ(chat_in(last, /*reads_prompts=*/true).messages.size(), 2U);
+    EXPECT_EQ(chat_in(fmt::format(R"({{"prompt": [{}, @user(B)], "completion": "C"}})", none)).messages.size(), 4U);
+    EXPECT_EQ(pair_defect_in(fmt::format(R"({{"prompt": [{}, @user(B)], "chosen": "C", "rejected": "D"}})", none)), "");
+  }
+}
+
 TEST(ChatRecords, PythonParametersBecomeASchema) {
   const ChatRecord chat = chat_in(R"({"query": "A", "answer": "B", "tools": [{"name": "f", "parameters":
       {"a": {"type": "List[int]"}, "b": {"type": "str, optional"}, "c": {"type": "float", "default": 0}}}]})");
