@@ -8,7 +8,7 @@
 #include "rhea/data/token_files/token_corpus.h"
 #include "rhea/finetune/tokens/added_tokens.h"
 #include "rhea/peft/trainable_tokens.h"
-#include "rhea/pretrained/vocabulary/grow_vocabulary.h"
+#include "rhea/pretrained/finetune_run.h"
 #include "rhea/train/build.h"
 
 #include <ATen/ops/full.h>
@@ -64,7 +64,7 @@ void log_trained_tokens(const std::set<std::int32_t>& ids, const Tokenizer& toke
 
 // An untrained stop token is nearly equal to all other unused ones, which would be sampled in its place.
 void check_tokens_outside_adapter(const Pretrained& base, UsedTokens used, const Tokenizer& tokenizer) {
-  for (const std::int32_t id : tokens_of_adapter(base.adapter)) {
+  for (const std::int32_t id : adapted_tokens(base.adapter)) {
     used.all.erase(id);
   }
   const std::set<std::int32_t> ids = find_untrained(base, *build_model(base), used);

@@ -165,6 +165,19 @@ void require_starting_model(const fs::path& checkpoint, const Pretrained& start)
   }
 }
 
+// A checkpoint records only the tokens that its own run added, and a run on an adapter adds none.
+std::vector<std::int32_t> adapted_tokens(fs::path adapter) {
+  SavedRuns runs;
+  while (fs::exists(adapter / kIndexName)) {
+    const Pretrained start = open_starting_model(adapter, current_model_path(adapter, runs));
+    if (start.adapter.empty()) {
+      return read_provenance(adapter).value_or(Provenance()).trained_tokens;
+    }
+    adapter = start.adapter;
+  }
+  return tokens_of_adapter(adapter);
+}
+
 fs::path weights_of_result(const fs::path& run, const FinetuneConfig& config) {
   ResultRecord record = read_result_record(run).value_or(ResultRecord());
   if (record.is_of_earlier_release() && (config.eval.keep_best || config.eval.patience > 0)) {

@@ -3,7 +3,9 @@
 
 #include "rhea/pretrained/pretrained.h"
 
+#include <cstdint>
 #include <filesystem>
+#include <vector>
 
 namespace rhea {
 
@@ -25,6 +27,9 @@ bool holds_finetune(const std::filesystem::path& folder, SavedRuns& runs);
 Pretrained open_starting_model(const std::filesystem::path& checkpoint, const std::string& name);
 // Throws Error if its weights have changed since.
 void require_starting_model(const std::filesystem::path& checkpoint, const Pretrained& start);
+
+// Returns the tokens that have trained rows in an adapter folder or a LoRA checkpoint, also from earlier rounds.
+std::vector<std::int32_t> adapted_tokens(std::filesystem::path adapter);
 
 // Returns the checkpoint that the results of a run were written from. It may be gone.
 std::filesystem::path weights_of_result(const std::filesystem::path& run, const FinetuneConfig& config);

@@ -68,6 +68,13 @@ def test_special_tokens_in_plain_text_are_trained(tmp_path: pathlib.Path) -> Non
     assert "trainable_token_indices" in (root / "new/adapter/adapter_config.json").read_text()
 
 
+def test_a_checkpoint_has_the_tokens_of_its_earlier_rounds(tmp_path: pathlib.Path) -> None:
+    root = prepare(tmp_path, untrained="alike")
+    for start, run in (("base", "first"), ("first", "second"), ("second/checkpoint/step-4", "run")):
+        finetune(root, f"model.path={root}/{start}", f"job.dump_folder={root}/{run}", "eval.enable=false")
+    assert trained_ids(root) == [1, 2]
+
+
 def test_a_random_row_among_trained_ones_is_trained(tmp_path: pathlib.Path) -> None:
     root = prepare(tmp_path, dim=128)
     weights = load_file(root / "base/model.safetensors")

@@ -3,7 +3,6 @@
 #include "rhea/core/json_view.h"
 #include "rhea/ops/quantize.h"
 #include "rhea/peft/trainable_tokens.h"
-#include "rhea/pretrained/provenance.h"
 
 #include <ATen/ops/cat.h>
 
@@ -61,11 +60,7 @@ std::int64_t vocab_size_of(const Pretrained& source) {
 
 // trainable_token_indices is one list, or a list per module.
 std::vector<std::int32_t> tokens_of_adapter(const std::filesystem::path& adapter) {
-  const std::filesystem::path path = adapter / "adapter_config.json";
-  if (!std::filesystem::exists(path)) {
-    return read_provenance(adapter).value_or(Provenance()).trained_tokens;
-  }
-  const JsonFile config(path);
+  const JsonFile config(adapter / "adapter_config.json");
   if (!config.top().has("trainable_token_indices")) {
     return {};
   }

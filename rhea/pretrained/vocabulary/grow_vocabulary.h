@@ -12,7 +12,7 @@ namespace rhea {
 
 std::int64_t vocab_size_of(const Pretrained& source);
 
-// Returns the tokens whose rows an adapter folder or a checkpoint has trained.
+// Returns the tokens whose rows an adapter folder has trained.
 std::vector<std::int32_t> tokens_of_adapter(const std::filesystem::path& adapter);
 
 // Both leave a model alone that is large enough.
