@@ -21,11 +21,13 @@
 namespace rhea {
 namespace {
 
-std::set<std::int32_t> find_untrained(const Pretrained& base, Model& shapes, const UsedTokens& used) {
-  std::vector<std::int32_t> candidates(used.all.begin(), used.all.end());
+std::set<std::int32_t> find_untrained(const Pretrained& base, Model& shapes, const std::set<std::int32_t>& ids,
+                                      bool only_in_head = false) {
+  std::vector<std::int32_t> candidates(ids.begin(), ids.end());
   std::erase_if(candidates, [&shapes](std::int32_t id) { return id >= shapes.shape().vocab_size; });
   std::set<std::int32_t> untrained;
-  for (const Parameter* matrix : token_matrices(shapes)) {
+  const std::vector<Parameter*> matrices = token_matrices(shapes);
+  for (const Parameter* matrix : std::span(matrices).last(only_in_head ? 1 : matrices.size())) {
     if (candidates.empty() || std::ranges::count(base.weights->names(), matrix->name) == 0) {
       continue;  // load_weights() reports missing and misshapen tensors
     }
@@ -34,6 +36,12 @@ std::set<std::int32_t> find_untrained(const Pretrained& base, Model& shapes, con
     }
   }
   return untrained;
+}
+
+// In the head, such a token is nearly equal to all other unused ones, which would be sampled in its place.
+std::set<std::int32_t> find_untrained_stops(const Pretrained& base, Model& shapes, std::set<std::int32_t> targets) {
+  std::erase_if(targets, [&base](std::int32_t id) { return std::ranges::count(base.end_tokens, id) == 0; });
+  return find_untrained(base, shapes, targets, /*only_in_head=*/true);
 }
 
 std::set<std::int32_t> named_tokens(const std::vector<std::string>& names, const Tokenizer& tokenizer, std::int64_t vocab_size) {
@@ -62,18 +70,18 @@ void log_trained_tokens(const std::set<std::int32_t>& ids, const Tokenizer& toke
   }
 }
 
-// An untrained stop token is nearly equal to all other unused ones, which would be sampled in its place.
 void check_tokens_outside_adapter(const Pretrained& base, UsedTokens used, const Tokenizer& tokenizer) {
   for (const std::int32_t id : adapted_tokens(base.adapter)) {
     used.all.erase(id);
   }
-  const std::set<std::int32_t> ids = find_untrained(base, *build_model(base), used);
-  const auto ends_responses = [&](std::int32_t id) { return ids.contains(id) && used.targets.contains(id); };
-  if (const auto stop = std::ranges::find_if(base.end_tokens, ends_responses); stop != base.end_tokens.end()) {
+  const auto shapes = build_model(base);
+  const std::set<std::int32_t> ids = find_untrained(base, *shapes, used.all);
+  std::erase_if(used.targets, [&ids](std::int32_t id) { return !ids.contains(id); });
+  if (const std::set<std::int32_t> stops = find_untrained_stops(base, *shapes, used.targets); !stops.empty()) {
     fail_usage(
         "the model would not learn to stop: the embedding of {} is untrained, and the adapter of model.path keeps its own "
         "tokens. Merge it first with rhea export",
-        printable(tokenizer.token(*stop)));
+        listed_tokens(stops, tokenizer));
   }
   if (!ids.empty() && log_rank() == 0) {
     warn_about("training",
@@ -128,7 +136,7 @@ std::vector<std::int32_t> choose_trained_tokens(const FinetuneConfig& config, co
   if (has_names) {
     ids.merge(named_tokens(names, tokenizer, vocab_size));
   } else if (is("auto") && base.weights) {
-    ids.merge(find_untrained(base, *shapes, used));
+    ids.merge(find_untrained(base, *shapes, used.all));
   }
   log_trained_tokens(ids, tokenizer, /*are_untrained=*/!has_names);
   return {ids.begin(), ids.end()};

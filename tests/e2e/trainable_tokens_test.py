@@ -75,6 +75,16 @@ def test_a_checkpoint_has_the_tokens_of_its_earlier_rounds(tmp_path: pathlib.Pat
     assert trained_ids(root) == [1, 2]
 
 
+def test_an_adapter_trains_further_if_the_head_knows_its_stop_token(tmp_path: pathlib.Path) -> None:
+    root = prepare(tmp_path, tied=False)
+    weights = load_file(root / "base/model.safetensors")
+    weights["model.embed_tokens.weight"][2] = 0
+    save_file(weights, root / "base/model.safetensors")
+    finetune(root, "adapter.train_tokens=none", "eval.enable=false")
+    child = finetune(root, f"model.path={root}/run", f"job.dump_folder={root}/child", "eval.enable=false")
+    assert "the embeddings of <|im_end|> stay untrained" in child.stderr
+
+
 def test_a_random_row_among_trained_ones_is_trained(tmp_path: pathlib.Path) -> None:
     root = prepare(tmp_path, dim=128)
     weights = load_file(root / "base/model.safetensors")
