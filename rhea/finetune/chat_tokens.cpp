@@ -135,8 +135,9 @@ std::vector<std::int32_t> choose_trained_tokens(const FinetuneConfig& config, co
   }
   if (has_names) {
     ids.merge(named_tokens(names, tokenizer, vocab_size));
-  } else if (is("auto") && base.weights) {
-    ids.merge(find_untrained(base, *shapes, used.all));
+  }
+  if (base.weights && (has_names || is("auto"))) {
+    ids.merge(has_names ? find_untrained_stops(base, *shapes, used.targets) : find_untrained(base, *shapes, used.all));
   }
   log_trained_tokens(ids, tokenizer, /*are_untrained=*/!has_names);
   return {ids.begin(), ids.end()};

@@ -85,6 +85,12 @@ def test_an_adapter_trains_further_if_the_head_knows_its_stop_token(tmp_path: pa
     assert "the embeddings of <|im_end|> stay untrained" in child.stderr
 
 
+def test_an_untrained_stop_token_joins_the_named_ones(tmp_path: pathlib.Path) -> None:
+    root = prepare(tmp_path, untrained="alike")
+    finetune(root, "adapter.train_tokens=<|unused_0|>", "eval.enable=false")
+    assert trained_ids(root) == [2, 3]
+
+
 def test_a_random_row_among_trained_ones_is_trained(tmp_path: pathlib.Path) -> None:
     root = prepare(tmp_path, dim=128)
     weights = load_file(root / "base/model.safetensors")
