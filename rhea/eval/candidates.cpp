@@ -339,20 +339,22 @@ fs::path claim_numbered_folder() {
   }
 }
 
-// Each file that is read must have rows of the split. Only one that the user did not name is left out instead.
-void choose_test_rows(const SplitColumn& column, DatasetConfig& dataset) {
-  std::string split;
-  std::vector<std::string> paths;
+std::string test_mark(const SplitColumn& column) {
   for (const auto& [path, values] : column) {
-    if (split.empty()) {
-      split = values.contains("test") ? "test" : value_that_means(values, "test");
-    }
-    if (!split.empty() && values.contains(split)) {
-      paths.push_back(path);
+    if (std::string mark = values.contains("test") ? "test" : value_that_means(values, "test"); !mark.empty()) {
+      return mark;
     }
   }
-  if (split.empty()) {
-    return;
+  return "";
+}
+
+// Each file that is read must have rows of the split. Only one that the user did not name is left out instead.
+void choose_test_rows(const SplitColumn& column, const std::string& split, DatasetConfig& dataset) {
+  std::vector<std::string> paths;
+  for (const auto& [path, values] : column) {
+    if (values.contains(split)) {
+      paths.push_back(path);
+    }
   }
   log_info("scoring the rows whose split is {:?}", split);
   dataset.split = split;
@@ -370,28 +372,45 @@ void choose_test_rows(const SplitColumn& column, DatasetConfig& dataset) {
   }
 }
 
+bool has_test_files(DatasetConfig dataset, const std::string& path) {
+  dataset.split = "test";
+  bool has_files = false;
+  failure_of([&] { has_files = fs::is_directory(path) && dataset_files(dataset, {path}).front().sheet != "test"; });
+  return has_files;
+}
+
 // Data that has a test split is scored on it: a folder's test files, or else the rows that are marked so.
 EvalConfig on_test_split(EvalConfig config) {
-  DatasetConfig data = config.dataset;
-  if (data.split != "test" && !(data.split.empty() && config.task.prompt.empty())) {
+  DatasetConfig& dataset = config.dataset;
+  if (dataset.split != "test" && !(dataset.split.empty() && config.task.prompt.empty())) {
     return config;
   }
-  const auto is_folder = [](const std::string& path) { return fs::is_directory(path); };
+  std::vector<std::string> folders;
+  DatasetConfig others = dataset;
+  others.split.clear();
+  others.path.clear();
   SplitColumn column;
   {
     const LogFilter said_when_read(LogFilter::Drops::kAll);
-    data.split = "test";
-    bool has_files = false;
-    failure_of(
-        [&] { has_files = std::ranges::all_of(data.path, is_folder) && dataset_files(data, data.path).front().sheet != "test"; });
-    if (has_files) {
-      config.dataset = std::move(data);
+    for (const std::string& path : dataset.path) {
+      std::vector<std::string>& group = has_test_files(dataset, path) ? folders : others.path;
+      group.push_back(path);
+    }
+    if (others.path.empty()) {
+      dataset.split = "test";
       return config;
     }
-    data.split.clear();
-    failure_of([&] { column = has_local_records(data) ? read_split_column(data) : SplitColumn(); });
+    failure_of([&] { column = has_local_records(others) ? read_split_column(others) : SplitColumn(); });
   }
-  choose_test_rows(column, config.dataset);
+  const std::string mark = test_mark(column);
+  if (!folders.empty() && (mark.empty() ? dataset.split : mark) != "test") {
+    fail_usage(
+        "{} is scored on its split \"test\", but {} has no such split. Evaluate them separately, or name the files to score",
+        folders.front(), others.path.front());
+  }
+  if (!mark.empty()) {
+    choose_test_rows(column, mark, dataset);
+  }
   return config;
 }
 

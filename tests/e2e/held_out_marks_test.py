@@ -69,6 +69,17 @@ def test_eval_drops_no_named_file():
     assert len(read_lines("scores/examples.jsonl")) == 6
 
 
+def test_eval_keeps_to_the_test_file_of_a_folder_beside_a_file():
+    write("d/train.csv", rows("TRAINROW", 6))
+    write("d/test.csv", rows("TESTROW", 2))
+    for more in write("plain.csv", rows("MOREROW", 2)), write("marked.csv", rows("MOREROW", 2, "holdout"), "split"):
+        require_error(rhea("eval", "base", f"dataset.path={more},d", *COLUMNS, check=False), f"but {more} has no such split")
+    write("more.csv", rows("TRAINROW", 2, "train") + rows("MOREROW", 2, "test"), "split")
+    require_error(rhea("eval", "base", "more.csv,marked.csv", *COLUMNS, check=False), "but more.csv has no such rows")
+    rhea("eval", "base", "d,more.csv", *COLUMNS, "eval.output=scores", "eval.max_new_tokens=4")
+    assert set(re.findall(r"[A-Z]+ROW", Path("scores/examples.jsonl").read_text())) == {"TESTROW", "MOREROW"}
+
+
 def test_eval_takes_a_folder_of_subfolders_as_data():
     for split in "train", "test":
         Path("d", split).mkdir(parents=True)
