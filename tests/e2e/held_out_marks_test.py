@@ -194,7 +194,9 @@ def test_other_marks_of_test_rows_stop(column, cells, stops):
 
 
 def test_splits_under_another_name_stop():
-    require_error(inspect(write("a.csv", MARKED, "Set"), *COLUMNS, check=False), "marks rows as test data")
+    chosen = [write("a.csv", MARKED, "Set"), *COLUMNS, "dataset.split=train"]
+    require_error(inspect(*chosen, check=False), "marks rows as test data")
+    assert trained_words(*chosen, "dataset.split=") == {"TRAINROW", "TESTROW"}
     for name in "train", "test", "more":
         write(f"d/{name}.csv", rows(f"{name.upper()}ROW", 20))
     require_error(inspect("d", *COLUMNS, check=False), "more.csv belongs to no split")

@@ -132,8 +132,11 @@ bool adopt_own_splits(TrainConfig& config, const KeyTable& keys, bool may_choose
   if (wants_training_data) {
     reject_test_data(dataset, has_changed ? read_split_column(dataset) : column);
   }
-  if (!keys.is_given("dataset.split") && has_local_records(dataset)) {
-    reject_unclear_splits(dataset);
+  if (wants_training_data && has_local_records(dataset)) {
+    reject_other_split_columns(dataset);
+    if (!keys.is_given("dataset.split")) {
+      reject_files_without_split(dataset);
+    }
   }
   if (!dataset.split.empty()) {
     log_other_splits(dataset);

@@ -74,7 +74,7 @@ std::vector<std::string> first_columns(const DatasetConfig& dataset, const Sourc
 }
 
 // Of a folder with splits, only the training files are read. A further file with their columns may be meant as one.
-void reject_files_without_split(const DatasetConfig& dataset, const std::filesystem::path& folder) {
+void reject_unsplit_files_in(const DatasetConfig& dataset, const std::filesystem::path& folder) {
   const std::vector<SourceFile> trained = dataset_files(dataset, {folder});
   const SourceFile& first = trained.front();
   const std::filesystem::path first_name = first.path.lexically_relative(folder);
@@ -144,7 +144,8 @@ struct SplitCells {
   }
 };
 
-// A column of another name than "split" may hold splits too.
+}  // namespace
+
 void reject_other_split_columns(const DatasetConfig& dataset) {
   std::map<std::string, SplitCells> columns;
   std::vector<std::string> used = mapped_columns(dataset.column_map);
@@ -177,8 +178,6 @@ void reject_other_split_columns(const DatasetConfig& dataset) {
   }
 }
 
-}  // namespace
-
 void reject_test_data(const DatasetConfig& dataset, const SplitColumn& column) {
   for (const std::string& path : dataset.path) {
     if (!is_hub_dataset(path) && !std::filesystem::is_regular_file(path)) {
@@ -195,11 +194,10 @@ void reject_test_data(const DatasetConfig& dataset, const SplitColumn& column) {
   }
 }
 
-void reject_unclear_splits(const DatasetConfig& dataset) {
-  reject_other_split_columns(dataset);
+void reject_files_without_split(const DatasetConfig& dataset) {
   for (const std::string& path : dataset.path) {
     if (std::filesystem::is_directory(path)) {
-      reject_files_without_split(dataset, path);
+      reject_unsplit_files_in(dataset, path);
     }
   }
 }

@@ -5,9 +5,10 @@
 
 namespace rhea {
 
-// Both throw UsageError. The first looks at what will be trained on, however it was chosen. The second finds marks that choose
+// All throw UsageError. The first looks at what will be trained on, however it was chosen. The others find marks that choose
 // nothing: a column of splits under another name, and a file like train.csv that belongs to no split.
 void reject_test_data(const DatasetConfig& dataset, const SplitColumn& column);
-void reject_unclear_splits(const DatasetConfig& dataset);
+void reject_other_split_columns(const DatasetConfig& dataset);
+void reject_files_without_split(const DatasetConfig& dataset);
 
 }  // namespace rhea
