@@ -1,7 +1,7 @@
 #include "rhea/data/split_column.h"
 
 #include "rhea/core/failure.h"
-#include "rhea/core/files.h"
+#include "rhea/data/files/input_buffer.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/passages.h"
 #include "rhea/data/readers/split_records.h"
@@ -20,20 +20,45 @@ namespace {
 
 constexpr std::uint64_t kMostSearchedBytes = std::uint64_t{1} << 30;
 
-// A JSON file may have the key in some records only. In a huge one, the first record decides.
-bool may_mark_later_rows(const SourceFile& file) {
-  if ((file.kind != SourceKind::kJsonLines && file.kind != SourceKind::kJson) || file.size == 0 ||
-      file.size > kMostSearchedBytes) {
-    return false;
-  }
-  const MappedFile mapped(file.path);
-  const auto has = [&mapped](std::string_view key) {
-    return memmem(mapped.bytes().data(), mapped.bytes().size(), key.data(), key.size()) != nullptr;
+bool is_compressed_source(const SourceFile& file) {
+  return is_compressed_suffix(file.path.extension().string());
+}
+
+bool has_split_key(const SourceFile& file) {
+  constexpr std::string_view kKeys[] = {R"("split")", R"("Split")", R"("SPLIT")"};
+  std::string window;
+  const auto has = [&window](std::string_view key) {
+    return memmem(window.data(), window.size(), key.data(), key.size()) != nullptr;
   };
-  return has(R"("split")") || has(R"("Split")") || has(R"("SPLIT")");
+  for (InputBuffer input(open_byte_stream(file.path)); input.refill(); input.use(input.rest().size())) {
+    window.erase(0, window.size() - std::min(window.size(), kKeys[0].size()));  // a key may span two reads
+    window += input.rest();
+    if (std::ranges::any_of(kKeys, has)) {
+      return true;
+    }
+  }
+  return false;
+}
+
+// A JSON file may have the key in some records only. In a huge one, the first record decides.
+bool may_mark_later_rows(const SourceFile& file, bool may_decompress) {
+  bool has_key = false;
+  if (holds_json(file.kind) && (is_compressed_source(file) ? may_decompress : file.size <= kMostSearchedBytes)) {
+    failure_of([&] { has_key = has_split_key(file); });  // whoever reads the records reports a damaged file
+  }
+  return has_key;
 }
 
 }  // namespace
+
+bool can_decode_in_advance(std::span<const SourceFile> files) {
+  constexpr std::uint64_t kUsualCompression = 4;
+  std::uint64_t bytes = 0;
+  for (const SourceFile& file : files) {
+    bytes += file.size * (is_compressed_source(file) ? kUsualCompression : 1);
+  }
+  return bytes <= kMostSearchedBytes;
+}
 
 std::string split_named_by(const std::string& name) {
   std::vector<std::string> words = singular_words(name);
@@ -57,10 +82,11 @@ std::string split_named_by(const std::string& name) {
 SplitColumn read_split_column(const DatasetConfig& dataset) {
   constexpr std::size_t kMostSplits = 32;
   const auto rows = table_records(dataset);
+  const bool may_decompress = can_decode_in_advance(rows->files());
   SplitColumn column;
   for (std::size_t i = 0; i < rows->files().size(); ++i) {
     std::set<std::string>& values = column[rows->files()[i].path.string()];
-    const bool reads_all = may_mark_later_rows(rows->files()[i]);
+    const bool reads_all = may_mark_later_rows(rows->files()[i], may_decompress);
     rows->visit_file(i, [&](const JsonView& record) {
       const std::optional<std::string> value = split_of_record(record);
       values.insert(value.value_or(""));

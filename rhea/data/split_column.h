@@ -2,6 +2,7 @@
 #pragma once
 
 #include "rhea/config/dataset_config.h"
+#include "rhea/data/files/find_sources.h"
 
 #include <map>
 #include <optional>
@@ -14,6 +15,13 @@ namespace rhea {
 // Returns the split that a word of the name stands for: "TestData", "trainset", "held-out", "tickets (test)". Words such as "dev"
 // and "eval" mean too many things, and count only alone.
 std::string split_named_by(const std::string& name);
+
+inline bool holds_json(SourceKind kind) {
+  return kind == SourceKind::kJsonLines || kind == SourceKind::kJson;
+}
+
+// Tells whether the files hold at most about 1 GiB of text, so that a search of all their records hardly delays a run.
+bool can_decode_in_advance(std::span<const SourceFile> files);
 
 // Each file has a value for each split of its rows, and an empty one for rows without a split.
 using SplitColumn = std::map<std::string, std::set<std::string>>;

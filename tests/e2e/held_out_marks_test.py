@@ -2,6 +2,7 @@
 
 import contextlib
 import csv
+import gzip
 import re
 from pathlib import Path
 
@@ -102,6 +103,16 @@ def test_only_later_records_have_the_mark():
     records = [{"prompt": f"TRAINROW {i}", "response": "a"} | ({"split": None} if i % 2 else {}) for i in range(40)]
     write_records("a.jsonl", [*records, {"prompt": "TESTROW", "response": "a", "split": "holdout"}])
     assert trained_words("a.jsonl") == {"TRAINROW"}
+    Path("a.jsonl.gz").write_bytes(gzip.compress(Path("a.jsonl").read_bytes()))
+    assert trained_words("a.jsonl.gz") == {"TRAINROW"}
+
+
+def test_only_later_records_have_another_mark():
+    records = [{"prompt": f"row {i}", "response": "a"} for i in range(1100)]
+    write_records("a.jsonl", [*records, {"prompt": "row", "response": "a", "is_test": True}])
+    require_error(inspect("a.jsonl", check=False), "marks rows as test data")
+    paths = write("a.csv", rows("row", 4)) + "," + write("b.csv", rows("other", 4, "test"), "set")
+    require_error(inspect(f"dataset.path={paths}", *COLUMNS, check=False), "marks rows as test data")
 
 
 def test_the_mark_may_be_in_the_metadata():

@@ -122,13 +122,13 @@ struct SplitCells {
   std::set<std::string> splits;
   std::int64_t marks = 0;
   std::int64_t others = 0;
-  bool has_blanks = false;
 
   void add(const std::string& cell) {
-    const std::string split = split_if_true.empty() ? split_in_cell(cell) : split_in_flag(split_if_true, cell);
     if (cell.empty()) {
-      has_blanks = true;
-    } else if (split.empty()) {
+      return;
+    }
+    const std::string split = split_if_true.empty() ? split_in_cell(cell) : split_in_flag(split_if_true, cell);
+    if (split.empty()) {
       ++others;
     } else {
       ++marks;
@@ -139,42 +139,84 @@ struct SplitCells {
   [[nodiscard]] bool is_hopeless() const { return others > marks + 1000; }
 
   // Among nothing but marks, a row without one is a training row.
-  [[nodiscard]] bool mark_test_rows() const {
-    return splits.contains("test") && marks > others && (splits.contains("train") || (has_blanks && others == 0));
+  [[nodiscard]] bool mark_test_rows(std::int64_t rows) const {
+    return splits.contains("test") && marks > others && (splits.contains("train") || (marks < rows && others == 0));
   }
+};
+
+// The columns that no setting names, in whichever record they first appear.
+class UnusedColumns {
+ public:
+  explicit UnusedColumns(const DatasetConfig& dataset) : used_(mapped_columns(dataset.column_map)) {
+    used_.insert(used_.end(), dataset.inputs.begin(), dataset.inputs.end());
+    used_.insert(used_.end(), dataset.outputs.begin(), dataset.outputs.end());
+    used_.emplace_back(kSplitColumn);
+  }
+
+  // Unless it reads all, it stops once no column of the file's first record can hold splits.
+  void read(const TableRecords& records, std::size_t file, bool reads_all) {
+    const std::int64_t first_row = rows_;
+    std::vector<const SplitCells*> of_first_row;
+    records.visit_file(file, [&](const JsonView& record) {
+      for (const auto& [name, value] : record.fields()) {
+        SplitCells* cells = open_cells(std::string(name));
+        if (cells == nullptr) {
+          continue;
+        }
+        if (value.is_array() || value.is_object()) {
+          ++cells->others;
+        } else {
+          cells->add(std::string(trimmed(field_text(record, name))));
+        }
+        if (rows_ == first_row) {
+          of_first_row.push_back(cells);
+        }
+      }
+      ++rows_;
+      return reads_all || !std::ranges::all_of(of_first_row, &SplitCells::is_hopeless);
+    });
+  }
+
+  [[nodiscard]] std::optional<std::string> find_test_marks() const {
+    for (const auto& [name, cells] : columns_) {
+      if (cells && cells->mark_test_rows(rows_)) {
+        return name;
+      }
+    }
+    return std::nullopt;
+  }
+
+ private:
+  SplitCells* open_cells(const std::string& name) {
+    const auto [entry, is_new] = columns_.try_emplace(name);
+    std::optional<SplitCells>& cells = entry->second;
+    if (is_new && !is_one_of_fields(name, kResponseNames) &&
+        std::ranges::count(used_, canonical_field_name(name), canonical_field_name) == 0) {
+      cells.emplace(name);
+    }
+    return cells && !cells->is_hopeless() ? &*cells : nullptr;
+  }
+
+  std::vector<std::string> used_;
+  std::map<std::string, std::optional<SplitCells>> columns_;
+  std::int64_t rows_ = 0;
 };
 
 }  // namespace
 
 void reject_other_split_columns(const DatasetConfig& dataset) {
-  std::map<std::string, SplitCells> columns;
-  std::vector<std::string> used = mapped_columns(dataset.column_map);
-  used.insert(used.end(), dataset.inputs.begin(), dataset.inputs.end());
-  used.insert(used.end(), dataset.outputs.begin(), dataset.outputs.end());
-  used.emplace_back(kSplitColumn);
-  bool is_first = true;
-  const auto add = [&](const JsonView& record) {
-    for (const auto& [key, value] : record.fields()) {
-      const std::string name(key);
-      const bool is_candidate = is_first ? !is_one_of_fields(name, kResponseNames) &&
-                                               std::ranges::count(used, canonical_field_name(name), canonical_field_name) == 0
-                                         : columns.contains(name);
-      if (is_candidate && !value.is_array() && !value.is_object()) {
-        columns.try_emplace(name, name).first->second.add(std::string(trimmed(field_text(record, name))));
-      }
-    }
-    is_first = false;
-    std::erase_if(columns, [](const auto& entry) { return entry.second.is_hopeless(); });
-    return !columns.empty();
-  };
-  failure_of([&] { table_records(dataset)->visit(add); });  // building the dataset reports a damaged record, with advice
-  for (const auto& [name, cells] : columns) {
-    if (cells.mark_test_rows()) {
-      fail_usage(
-          "the column {:?} marks rows as test data. To hold them out, write train or test in a column {:?} instead. To train on "
-          "all, add an empty dataset.split=",
-          name, kSplitColumn);
-    }
+  const auto records = table_records(dataset);
+  const bool is_small = can_decode_in_advance(records->files());
+  UnusedColumns columns(dataset);
+  for (std::size_t i = 0; i < records->files().size(); ++i) {
+    const bool reads_all = is_small && holds_json(records->files()[i].kind);
+    failure_of([&] { columns.read(*records, i, reads_all); });  // building the dataset reports a damaged record, with advice
+  }
+  if (const auto name = columns.find_test_marks()) {
+    fail_usage(
+        "the column {:?} marks rows as test data. To hold them out, write train or test in a column {:?} instead. To train on "
+        "all, add an empty dataset.split=",
+        *name, kSplitColumn);
   }
 }
 
