@@ -2,6 +2,7 @@
 
 import contextlib
 import csv
+import gzip
 import re
 from pathlib import Path
 
@@ -69,6 +70,17 @@ def test_eval_drops_no_named_file():
     assert len(read_lines("scores/examples.jsonl")) == 6
 
 
+def test_eval_keeps_to_the_test_file_of_a_folder_beside_a_file():
+    write("d/train.csv", rows("TRAINROW", 6))
+    write("d/test.csv", rows("TESTROW", 2))
+    for more in write("plain.csv", rows("MOREROW", 2)), write("marked.csv", rows("MOREROW", 2, "holdout"), "split"):
+        require_error(rhea("eval", "base", f"dataset.path={more},d", *COLUMNS, check=False), f"but {more} has no such split")
+    write("more.csv", rows("TRAINROW", 2, "train") + rows("MOREROW", 2, "test"), "split")
+    require_error(rhea("eval", "base", "more.csv,marked.csv", *COLUMNS, check=False), "but more.csv has no such rows")
+    rhea("eval", "base", "d,more.csv", *COLUMNS, "eval.output=scores", "eval.max_new_tokens=4")
+    assert set(re.findall(r"[A-Z]+ROW", Path("scores/examples.jsonl").read_text())) == {"TESTROW", "MOREROW"}
+
+
 def test_eval_takes_a_folder_of_subfolders_as_data():
     for split in "train", "test":
         Path("d", split).mkdir(parents=True)
@@ -91,6 +103,16 @@ def test_only_later_records_have_the_mark():
     records = [{"prompt": f"TRAINROW {i}", "response": "a"} | ({"split": None} if i % 2 else {}) for i in range(40)]
     write_records("a.jsonl", [*records, {"prompt": "TESTROW", "response": "a", "split": "holdout"}])
     assert trained_words("a.jsonl") == {"TRAINROW"}
+    Path("a.jsonl.gz").write_bytes(gzip.compress(Path("a.jsonl").read_bytes()))
+    assert trained_words("a.jsonl.gz") == {"TRAINROW"}
+
+
+def test_only_later_records_have_another_mark():
+    records = [{"prompt": f"row {i}", "response": "a"} for i in range(1100)]
+    write_records("a.jsonl", [*records, {"prompt": "row", "response": "a", "is_test": True}])
+    require_error(inspect("a.jsonl", check=False), "marks rows as test data")
+    paths = write("a.csv", rows("row", 4)) + "," + write("b.csv", rows("other", 4, "test"), "set")
+    require_error(inspect(f"dataset.path={paths}", *COLUMNS, check=False), "marks rows as test data")
 
 
 def test_the_mark_may_be_in_the_metadata():
@@ -183,7 +205,9 @@ def test_other_marks_of_test_rows_stop(column, cells, stops):
 
 
 def test_splits_under_another_name_stop():
-    require_error(inspect(write("a.csv", MARKED, "Set"), *COLUMNS, check=False), "marks rows as test data")
+    chosen = [write("a.csv", MARKED, "Set"), *COLUMNS, "dataset.split=train"]
+    require_error(inspect(*chosen, check=False), "marks rows as test data")
+    assert trained_words(*chosen, "dataset.split=") == {"TRAINROW", "TESTROW"}
     for name in "train", "test", "more":
         write(f"d/{name}.csv", rows(f"{name.upper()}ROW", 20))
     require_error(inspect("d", *COLUMNS, check=False), "more.csv belongs to no split")
