@@ -208,6 +208,8 @@ def test_splits_under_another_name_stop():
     chosen = [write("a.csv", MARKED, "Set"), *COLUMNS, "dataset.split=train"]
     require_error(inspect(*chosen, check=False), "marks rows as test data")
     assert trained_words(*chosen, "dataset.split=") == {"TRAINROW", "TESTROW"}
+    resplit = write("b.csv", [[*row, "train"] for row in MARKED], "earlier", "split")
+    assert trained_words(resplit, *COLUMNS, "dataset.split=train") == {"TRAINROW", "TESTROW"}
     for name in "train", "test", "more":
         write(f"d/{name}.csv", rows(f"{name.upper()}ROW", 20))
     require_error(inspect("d", *COLUMNS, check=False), "more.csv belongs to no split")

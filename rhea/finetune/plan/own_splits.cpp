@@ -132,7 +132,9 @@ bool adopt_own_splits(TrainConfig& config, const KeyTable& keys, bool may_choose
   if (wants_training_data) {
     reject_test_data(dataset, has_changed ? read_split_column(dataset) : column);
   }
-  if (wants_training_data && has_local_records(dataset)) {
+  const auto has_split = [&dataset](const auto& file) { return file.second.contains(dataset.split); };
+  const bool names_rows = keys.is_given("dataset.split") && std::ranges::any_of(column, has_split);
+  if (wants_training_data && !names_rows && has_local_records(dataset)) {
     reject_other_split_columns(dataset);
     if (!keys.is_given("dataset.split")) {
       reject_files_without_split(dataset);
