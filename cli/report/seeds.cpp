@@ -62,9 +62,11 @@ void add_history(SeededRun& one, const RunSpec& spec, int generations) {
 SeededRuns finished_runs(std::span<const Run> runs) {
   SeededRuns finished;
   for (const Run& run : runs) {
-    const std::vector<ValidationPoint> history = read_validations(run.folder);
-    if (run.settings.contains("debug.seed") && !history.empty() && run.outcome && run.outcome->ending == Ending::kFinished) {
-      const RunSpec spec = read_run_spec(run.folder / "config.toml");
+    if (!run.settings.contains("debug.seed") || !run.outcome || run.outcome->ending != Ending::kFinished) {
+      continue;
+    }
+    const RunSpec spec = read_run_spec(run.folder / "config.toml");
+    if (const std::vector<ValidationPoint> history = validations_of_last_stage(run.folder, spec); !history.empty()) {
       const ValidationPoint shipped = std::filesystem::exists(run.folder / "best") ? best_validation(history) : history.back();
       finished.push_back({.run = &run, .spec = spec, .settings = own_settings(spec), .last = shipped});
       add_history(finished.back(), spec, kMostGenerations);

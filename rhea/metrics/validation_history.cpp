@@ -1,5 +1,6 @@
 #include "rhea/metrics/validation_history.h"
 
+#include "rhea/config/spec/run_spec.h"
 #include "rhea/core/storage.h"
 #include "rhea/metrics/run_files.h"
 
@@ -24,6 +25,19 @@ std::vector<ValidationPoint> read_validations(const std::filesystem::path& run) 
   };
   if (path_exists(file)) {
     read_json_lines(file, add, [](std::size_t /*line*/, const Error& /*error*/) {});
+  }
+  return history;
+}
+
+std::vector<ValidationPoint> validations_of_last_stage(const std::filesystem::path& run, const RunSpec& spec) {
+  if (spec.setting("validation.enable") == "false") {
+    return {};
+  }
+  std::vector<ValidationPoint> history = read_validations(run);
+  for (const RecordedChange& change : spec.changes) {
+    if (change.name == "dataset.path" || change.name == "dataset.weights" || change.name == "training.seq_len") {
+      std::erase_if(history, [&change](const ValidationPoint& point) { return point.step <= change.step; });
+    }
   }
   return history;
 }

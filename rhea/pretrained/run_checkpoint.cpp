@@ -105,7 +105,7 @@ fs::path best_or_newest(const fs::path& run, const fs::path& newest) {
     return newest;
   }
   const std::int64_t newest_step = step_of(newest.filename().string()).value_or(0);
-  std::vector<ValidationPoint> history = read_validations(run);
+  std::vector<ValidationPoint> history = validations_of_last_stage(run, read_run_spec(newest / kConfigName));
   std::erase_if(history, [newest_step](const ValidationPoint& point) { return point.step > newest_step; });
   if (history.empty() || best_validation(history).step == history.back().step) {
     return newest;

@@ -6,6 +6,7 @@ import math
 import pathlib
 import random
 import re
+import shutil
 import signal
 import subprocess
 import time
@@ -144,6 +145,20 @@ def test_a_run_that_overfits_warns_and_is_used_with_its_best_weights():
     write_text("third.txt", 60, seed=2)
     assert warnings_of(rhea("resume", "run", "training.steps=160", "validation.path=third.txt"), "chosen anew")
     assert tensors(f"run/best/step-{best}")
+
+
+def test_a_later_stage_is_the_result_although_it_validates_worse():
+    pathlib.Path("digits.txt").write_text("".join(f"{number**3}\n" for number in range(600)))
+    rhea(*AUTO, "model.dim=32", "validation.path=other.txt", "training.steps=10", "job.dump_folder=run")
+    shutil.copytree("run", "longer")
+    assert warnings_of(rhea("resume", "run", "dataset.path=digits.txt", "optimizer.lr=10", "training.steps=12"), "chosen anew")
+    assert validations("run")[0]["validation_loss"] < validations("run")[-1]["validation_loss"]
+    assert same_weights(exported(".", "run"), exported(".", "run/checkpoint/step-12"))
+    assert tensors("run/best/step-10")
+    rhea("resume", "longer", "optimizer.lr=10", "training.steps=12")
+    assert validations("longer")[0]["validation_loss"] < validations("longer")[-1]["validation_loss"]
+    rhea("resume", "longer", "validation.enable=false", "training.steps=14")
+    assert same_weights(exported(".", "longer"), exported(".", "longer/checkpoint/step-14"))
 
 
 def test_a_resume_takes_a_budget_in_another_unit():

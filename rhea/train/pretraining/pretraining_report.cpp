@@ -33,24 +33,29 @@ bool keeps_best_weights(const TrainConfig& config) {
   return (has_auto_flavor(config) || config.is_indexed()) && config.checkpoint.enable;
 }
 
-// They have no score on the new set, and may well be better on it.
-void keep_best_of_earlier_set(const std::filesystem::path& run, std::span<const ValidationPoint> history) {
-  const std::filesystem::path weights = run / kBestFolderName / step_folder_name(best_validation(history).step);
-  if (path_exists(weights)) {
-    write_file_atomically(keep_marker(weights), "");
-    warn_about("data", "the validation data has changed, so the best weights are chosen anew. The earlier ones stay in {}",
-               weights.string());
+// They are of an earlier stage or have no score on the new set, so nothing later may replace them.
+void keep_earlier_best(const std::filesystem::path& run) {
+  const std::vector<ValidationPoint> history = read_validations(run);
+  for (auto point = history.rbegin(); point != history.rend(); ++point) {
+    const std::filesystem::path weights = run / kBestFolderName / step_folder_name(point->step);
+    if (path_exists(weights)) {
+      write_file_atomically(keep_marker(weights), "");
+      warn_about("data",
+                 "the stage or the validation data is new, so the best weights are chosen anew. The earlier ones stay in {}",
+                 weights.string());
+      return;
+    }
   }
 }
 
 bool is_lowest_loss(const RunContext& run, const ValidationResult& result) {
-  std::vector<ValidationPoint> history = read_validations(run.config.job.dump_folder);
+  std::vector<ValidationPoint> history = validations_of_last_stage(run.config.job.dump_folder, run.checkpointer.spec());
   const ValidationPoint now{.step = run.state.progress.step,
                             .loss = result.loss,
                             .tokens = result.targets,
                             .bits_per_byte = bits_per_byte_of(result, run.log.held_out_text())};
-  if (!history.empty() && !has_same_set(history.back(), now)) {
-    keep_best_of_earlier_set(run.config.job.dump_folder, history);
+  if (history.empty() || !has_same_set(history.back(), now)) {
+    keep_earlier_best(run.config.job.dump_folder);
   }
   history.push_back(now);
   return best_validation(history).step == now.step;
@@ -157,7 +162,7 @@ void report_pretraining(const RunContext& run) {
   if (run.world.rank() != 0 || progress.stopped || progress.step == 0) {
     return;
   }
-  const std::vector<ValidationPoint> history = read_validations(run.config.job.dump_folder);
+  const std::vector<ValidationPoint> history = validations_of_last_stage(run.config.job.dump_folder, run.checkpointer.spec());
   const double passes = count_passes(run.state.loader, progress.tokens);
   log_bits_per_byte(run, history);
   if (passes > 0) {
