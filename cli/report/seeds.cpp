@@ -167,7 +167,8 @@ std::string group_label(const SeededRun& own, const SeededRuns& all) {
         parts.push_back(fmt::format("the stages of {}", own.run->name));
       }
     } else if (own.run->settings.contains(key) && std::ranges::any_of(all, differs)) {
-      parts.push_back(fmt::format("{}={}", key, own.run->settings.at(key)));
+      const bool may_follow_ranks = key == "training.global_batch_size";
+      parts.push_back(fmt::format("{}={}", key, may_follow_ranks ? value_in(own, key) : own.run->settings.at(key)));
     }
   }
   return parts.empty() ? "all runs" : fmt::format("{}", fmt::join(parts, " "));

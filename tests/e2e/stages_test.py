@@ -312,6 +312,16 @@ def test_the_report_compares_only_like_with_like():
         assert words in program.rhea("report", *sorted(pathlib.Path().glob(pattern))).stdout
 
 
+def test_the_report_groups_by_the_batch_of_all_ranks():
+    program.write_texts(".", documents=600)
+    settings = ["validation.enable=true", "validation.share=0.2", "training.steps=2"]
+    pretrain("one", *settings, "training.local_batch_size=2", "training.global_batch_size=-1", "debug.seed=1")
+    pretrain("halves", *settings, "training.local_batch_size=1", "training.global_batch_size=2", "debug.seed=2")
+    pretrain("two", *settings, "training.local_batch_size=2", "training.global_batch_size=-1", "debug.seed=3", *DDP)
+    text = program.rhea("report", "one", "halves", "two").stdout
+    assert "training.global_batch_size=2 (one, halves)" in text and "training.global_batch_size=4 (two)" in text
+
+
 def test_seeds_that_change_nothing_measure_no_noise():
     program.write_texts(".", documents=600)
     settings = ["validation.enable=true", "validation.share=0.2", "training.steps=2", "dataset.packing=greedy"]

@@ -106,6 +106,11 @@ SavedSettings settings_beside_seed(const RunSpec& spec) {
     const std::string& name = entry.first;
     return spec.derived.contains(name) || name == "debug.seed" || name.starts_with("job.");
   });
+  if (!spec.data_starts.empty() && settings.contains("training.local_batch_size") &&
+      settings.contains("training.global_batch_size")) {
+    settings.erase("training.local_batch_size");  // what it means depends on the ranks
+    settings["training.global_batch_size"] = std::to_string(spec.data_starts.back().global_batch_size);
+  }
   settings[kRecipeChange] = spec.recipe;
   return settings;
 }
