@@ -81,6 +81,14 @@ def a_response_is_never_a_formula(folder):
         require({row["response"] for row in read_csv(root / f"{model}.csv")} == {cell}, (root / f"{model}.csv").read_text())
 
 
+def test_a_response_keeps_the_indent_of_its_first_line(tmp_path):
+    root = tiny_base.prepare(tmp_path)
+    tiny_base.write_chats(root / "chats.jsonl", answer=" X\nY")
+    tiny_base.finetune(root, "training.steps=100", "optimizer.lr=0.02", "checkpoint.interval=100")
+    predict(root, "chats.jsonl", "out.jsonl", model="run")
+    assert {row["response"] for row in read_lines(root / "out.jsonl")} == {" X\nY"}
+
+
 def test_copied_text_is_never_a_formula(tmp_path):
     root = tiny_base.prepare(tmp_path)
     write_rows(root / "rows.jsonl", [{"prompt": "=1+1", "@id": -2e-9}])

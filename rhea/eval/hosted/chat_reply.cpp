@@ -19,19 +19,6 @@ std::string excerpt_of_reply(std::string_view text) {
   return shortened(printable(text), kShown);
 }
 
-// The first of several lines keeps its indent.
-std::string answer_of_content(std::string_view content) {
-  if (has_unfinished_reasoning(content)) {
-    return {};
-  }
-  const std::string_view answer = content.substr(reasoning_length(content));
-  const std::string_view text = trimmed(answer);
-  if (text.find('\n') == std::string_view::npos) {
-    return std::string(text);
-  }
-  return std::string(trimmed(answer.substr(0, answer.find_last_not_of(kSpaces) + 1), "\r\n"));
-}
-
 ChatReply reply_with_calls(std::string text, const std::vector<ApiToolCall>& written) {
   const std::string name = "the arguments of a tool call";
   std::vector<ToolCall> calls;
@@ -76,8 +63,17 @@ ChatReply reply_among_labels(const std::string& text, const std::vector<std::str
 
 }  // namespace
 
+std::string trimmed_answer(std::string_view answer) {
+  const std::string_view text = trimmed(answer);
+  if (text.find('\n') == std::string_view::npos) {
+    return std::string(text);
+  }
+  return std::string(trimmed(answer.substr(0, answer.find_last_not_of(kSpaces) + 1), "\r\n"));
+}
+
 ChatReply read_chat_reply(const AskedChat& chat, const ApiReply& reply) {
-  const std::string text = answer_of_content(reply.text);
+  const std::string_view content = reply.text;
+  const std::string text = has_unfinished_reasoning(content) ? "" : trimmed_answer(content.substr(reasoning_length(content)));
   if (reply.ending == ReplyEnding::kRefused) {
     return {.problem = "refused: " + excerpt_of_reply(reply.reason)};
   }

@@ -10,4 +10,7 @@ namespace rhea {
 // labels. JSON loses its code fence, and a label is spelled as the chat's.
 ChatReply read_chat_reply(const AskedChat& chat, const ApiReply& reply);
 
+// Removes the spaces at both ends, but the first of several lines keeps its indent.
+std::string trimmed_answer(std::string_view answer);
+
 }  // namespace rhea

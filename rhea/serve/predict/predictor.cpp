@@ -8,6 +8,7 @@
 #include "rhea/core/printable.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/core/text.h"
+#include "rhea/eval/hosted/chat_reply.h"
 #include "rhea/eval/hosted/hosted_client.h"
 #include "rhea/eval/matching/schema_check.h"
 #include "rhea/eval/scores/task_progress.h"
@@ -63,9 +64,9 @@ std::string response_with_calls(std::string_view text, const std::vector<ToolCal
   return text.empty() ? list : fmt::format(R"([{{"role":"assistant","content":{},"tool_calls":{}}}])", json_string(text), list);
 }
 
-std::string response_text(const serve::Delta& delta, const RowDecoder& decoder) {
+std::string response_text(const serve::Delta& delta, const RowDecoder& decoder, bool keeps_indent) {
   if (delta.tool_calls.empty()) {
-    return decoder.response(delta.content, delta.finish_reason == "length");
+    return keeps_indent ? trimmed_answer(delta.content) : decoder.response(delta.content, delta.finish_reason == "length");
   }
   return response_with_calls(trimmed(delta.content), delta.tool_calls);
 }
@@ -140,6 +141,7 @@ struct Predictor::OpenRow {
   serve::OutputOptions output = {.endpoint = serve::Endpoint::kChat};
   std::optional<serve::ChoiceDecoder> decoder;
   bool has_default_tools = false;
+  bool keeps_indent = false;
   std::string checked_schema;  // a logged one that no grammar enforces
 };
 
@@ -232,6 +234,7 @@ Request Predictor::request_of(const PromptRow& row, OpenRow& open) const {
   open.output.in_reasoning = !responses.thought_opened_by(text).empty();
   set_tool_options(row, model_->tools, open.output);
   open.has_default_tools = !row.tools.is_list_or_tuple();
+  open.keeps_indent = !task_->is_table() && text.ends_with('\n');  // within a line, a space may belong to the template
   open.output.is_constrained = request.grammar != nullptr;
   serve::ChoiceDecoder& decoder = open.decoder.emplace(*model_, open.output, request);
   request.on_token = [&decoder](const ScoredToken& token) {
@@ -256,7 +259,7 @@ Prediction Predictor::finish_row(OpenRow& open, const Completion& completion) co
                                .confidence(*model_->tokenizer, completion, /*is_greedy=*/config_.temperature == 0);
     confidence = std::make_shared<const Confidence>(task_->calibration.apply(raw));
   }
-  return {.response = response_text(delta, task_->decoder.with_schema(json_schema_)),
+  return {.response = response_text(delta, task_->decoder.with_schema(json_schema_), open.keeps_indent),
           .problem = "",
           .is_cut_off = delta.finish_reason == "length",
           .reasoning = std::string(trimmed(delta.reasoning)),
