@@ -68,7 +68,8 @@ class Engine::Scheduler {
         capacity_(cache_capacity(model, options)),
         vocab_size_(std::min(model.shape().vocab_size, options.vocab_size > 0 ? options.vocab_size : model.shape().vocab_size)),
         prefixes_(capacity_, options.idle_tokens),
-        states_(prefixes_, capacity_ * cache_bytes_per_token(model) / 4) {}
+        states_(prefixes_, capacity_ * cache_bytes_per_token(model) / 4),
+        kv_cache_(capacity_) {}
 
   [[nodiscard]] std::int64_t context() const { return std::min(capacity_, model_.shape().max_seq_len); }
 

@@ -78,7 +78,8 @@ std::vector<std::pair<at::Tensor, std::int64_t>> PagedKvCache::whole_sequences(c
 
 void PagedKvCache::store(at::Tensor& pool, const at::Tensor& rows) const {
   if (!pool.defined() || pool.size(0) < num_slots_) {
-    const at::Tensor larger = new_pool(static_cast<std::int64_t>(std::bit_ceil(static_cast<std::uint64_t>(num_slots_))), rows);
+    const auto doubled = static_cast<std::int64_t>(std::bit_ceil(static_cast<std::uint64_t>(num_slots_)));
+    const at::Tensor larger = new_pool(std::max(num_slots_, std::min(doubled, capacity_)), rows);
     if (pool.defined()) {
       larger.narrow(0, 0, pool.size(0)).copy_(pool);
     }

@@ -7,6 +7,7 @@
 #include <ATen/core/Tensor.h>
 
 #include <cstdint>
+#include <limits>
 #include <map>
 #include <span>
 #include <vector>
@@ -17,6 +18,9 @@ class PagedKvCache {
  public:
   // By sequence id: the slot of each position, for cached tokens and for those of the next forward pass. The caller assigns them.
   using Sequences = std::span<const std::span<const std::int32_t>>;
+
+  // No pool grows beyond `capacity` slots unless a pass names a higher one.
+  explicit PagedKvCache(std::int64_t capacity = std::numeric_limits<std::int64_t>::max()) : capacity_(capacity) {}
 
   // Looks up the slots of the next forward pass. sequence_ids and positions are [1, tokens] int32, on the device of the model.
   // The slots must outlive that pass. Throws Error for a token without a slot.
@@ -40,6 +44,7 @@ class PagedKvCache {
   void store(at::Tensor& pool, const at::Tensor& rows) const;
 
  private:
+  std::int64_t capacity_;
   std::vector<at::Tensor> keys_, values_;  // per layer: [slots, kv_heads, head_dim]
   at::Tensor tokens_;                      // [slots]
   std::vector<ops::PagedSegment> segments_;
