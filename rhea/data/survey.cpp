@@ -1,6 +1,5 @@
 #include "rhea/data/survey.h"
 
-#include "rhea/core/error.h"
 #include "rhea/core/failure.h"
 #include "rhea/data/readers/passages.h"
 #include "rhea/data/resolved_dataset.h"
@@ -65,7 +64,7 @@ void survey_if_readable(DatasetConfig& dataset, bool with_table) {
   if (dataset.path.empty() || dataset.streaming) {
     return;
   }
-  try {
+  failure_of([&] {
     DatasetConfig surveyed = dataset;
     const bool is_known = current_spec(dataset) != nullptr;
     if (!is_known) {
@@ -78,9 +77,7 @@ void survey_if_readable(DatasetConfig& dataset, bool with_table) {
       decide_table(surveyed);
     }
     dataset = std::move(surveyed);
-  } catch (const InputError&) {
-    return;
-  }
+  });
 }
 
 // Each path of a mixture is divided on its own.

@@ -1,6 +1,7 @@
 #include "rhea/data/files/working_folder.h"
 
 #include "rhea/core/error.h"
+#include "rhea/core/failure.h"
 #include "rhea/core/process/outcome.h"
 #include "rhea/data/files/byte_stream.h"
 #include "rhea/data/files/data_formats.h"
@@ -70,10 +71,8 @@ bool is_json_settings(const fs::path& file) {
 
 // Reading it will say what is wrong. Settings often have comments, and fixtures may be broken on purpose.
 bool is_broken_data(const DatasetRoot& root, const fs::path& file) {
-  return file.extension() != ".json" && !is_fixture(root, file) && !passes_if_readable([&file] {
-           visit_records(as_sources(file), {}, [](const JsonView& /*record*/) { return false; });
-           return true;
-         });
+  const auto read_first = [&file] { visit_records(as_sources(file), {}, [](const JsonView& /*record*/) { return false; }); };
+  return file.extension() != ".json" && !is_fixture(root, file) && failure_of(read_first).has_value();
 }
 
 // Goes by names alone, since a dataset may have very many files.

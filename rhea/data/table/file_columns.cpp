@@ -1,6 +1,7 @@
 #include "rhea/data/table/file_columns.h"
 
 #include "rhea/core/error.h"
+#include "rhea/core/failure.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/sample_formats/build_format.h"
@@ -15,12 +16,8 @@ namespace rhea {
 namespace {
 
 bool has_known_layout(const DatasetConfig& dataset) {
-  try {
-    resolve_dataset(dataset);
-    return true;
-  } catch (const InputError&) {
-    return has_preference_fields(dataset_files(dataset, dataset.path), dataset.column_map);
-  }
+  const bool is_detected = !failure_of([&dataset] { resolve_dataset(dataset); });
+  return is_detected || has_preference_fields(dataset_files(dataset, dataset.path), dataset.column_map);
 }
 
 }  // namespace
