@@ -1,6 +1,7 @@
 #include "rhea/data/split_column.h"
 
 #include "rhea/core/failure.h"
+#include "rhea/data/files/data_formats.h"
 #include "rhea/data/files/input_buffer.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/passages.h"

@@ -16,10 +16,6 @@ namespace rhea {
 // and "eval" mean too many things, and count only alone.
 std::string split_named_by(const std::string& name);
 
-inline bool holds_json(SourceKind kind) {
-  return kind == SourceKind::kJsonLines || kind == SourceKind::kJson;
-}
-
 // Tells whether the files hold at most about 1 GiB of text, so that a search of all their records hardly delays a run.
 bool can_decode_in_advance(std::span<const SourceFile> files);
 

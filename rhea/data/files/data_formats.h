@@ -14,6 +14,10 @@ std::string format_suffix(const std::filesystem::path& file);
 
 SourceKind kind_of_suffix(std::string_view suffix);
 
+inline bool holds_json(SourceKind kind) {
+  return kind == SourceKind::kJsonLines || kind == SourceKind::kJson;
+}
+
 // Removes the files without the extension of a data format, unless that would leave none.
 void keep_data_formats(std::vector<std::filesystem::path>& files);
 

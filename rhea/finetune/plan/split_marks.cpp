@@ -5,6 +5,7 @@
 #include "rhea/core/lower_case.h"
 #include "rhea/core/text.h"
 #include "rhea/data/files/byte_stream.h"
+#include "rhea/data/files/data_formats.h"
 #include "rhea/data/files/dataset_splits.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/passages.h"

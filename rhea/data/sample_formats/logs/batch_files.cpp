@@ -2,6 +2,7 @@
 
 #include "rhea/core/hash.h"
 #include "rhea/core/json_string.h"
+#include "rhea/data/files/data_formats.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/record_formats.h"
 #include "rhea/data/sample_formats/logs/logged_reply.h"
@@ -16,10 +17,6 @@ namespace {
 
 std::string batch_id(const JsonView& record) {
   return scalar_member(record, {"custom_id", "key"});
-}
-
-bool may_be_batch_file(const SourceFile& file) {
-  return file.kind == SourceKind::kJsonLines || file.kind == SourceKind::kJson;
 }
 
 bool is_outcome_name(std::string_view name) {
@@ -101,7 +98,7 @@ class BatchJoin::Reader : public RecordFilter {
 };
 
 std::unique_ptr<RecordReader> BatchJoin::joined(const SourceFile& file, std::unique_ptr<RecordReader> records) {
-  if (!may_be_batch_file(file)) {
+  if (!holds_json(file.kind)) {
     return records;
   }
   return std::make_unique<Reader>(*this, std::move(records));
@@ -117,7 +114,7 @@ const BatchJoin::Call& BatchJoin::call_of(const JsonView& record) {
 }
 
 void BatchJoin::add_file(const SourceFile& file) {
-  const auto records = may_be_batch_file(file) ? open_records(file, "") : nullptr;
+  const auto records = holds_json(file.kind) ? open_records(file, "") : nullptr;
   JsonParser parser;
   bool is_first = true;
   for (std::string json; records != nullptr && records->next(json); is_first = false) {
