@@ -85,10 +85,9 @@ Candidate hosted_candidate(const std::string& address, const Candidate& local) {
   if (const auto& training = local.task.origin->training; local.task.kind == TaskKind::kLabels && training != nullptr) {
     candidate.task.labels.insert(training->all.labels.begin(), training->all.labels.end());  // which the examples may lack
   }
-  TaskOrigin origin = *local.task.origin;
+  TaskOrigin& origin = own_copy(candidate.task.origin);
   origin.lines = nullptr;
   origin.training = nullptr;
-  candidate.task.origin = std::make_shared<const TaskOrigin>(std::move(origin));
   if (candidate.task.response_schema.empty()) {
     candidate.task.response_schema = schema_of_table_rows(local.task);  // under which a null equals a missing key
   }
