@@ -6,6 +6,7 @@
 #include "rhea/core/printable.h"
 #include "rhea/core/text.h"
 #include "rhea/eval/matching/final_number.h"
+#include "rhea/tokenizers/text/pattern.h"
 #include "rhea/tokenizers/text/regex.h"
 #include "rhea/tokenizers/text/unicode.h"
 #include "rhea/tokenizers/text_stream.h"
@@ -38,12 +39,8 @@ bool may_hide_minus(const std::string& reference) {
 }  // namespace
 
 std::string comparable_text(std::string_view text) {
-  std::string lines;
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    if (!text.substr(i).starts_with("\r\n")) {
-      lines += text[i];
-    }
-  }
+  std::string lines(text);
+  replace_all(lines, "\r\n", "\n");
   const bool is_ascii = std::ranges::all_of(lines, [](unsigned char byte) { return byte < 0x80; });
   return is_ascii ? lines : to_normal_form(NormalForm::kNfc, lines);
 }

@@ -1,6 +1,7 @@
 // The end of a run or an evaluation on a terminal.
 #include "rhea/core/log.h"
 #include "rhea/core/printable.h"
+#include "rhea/core/utf8.h"
 #include "rhea/data/pictures/picture_store.h"
 #include "rhea/eval/scores/metric_text.h"
 #include "rhea/eval/scores/metric_traits.h"
@@ -28,9 +29,8 @@ std::string clipped_line(std::string text, int columns) {
   text = printable(text);
   constexpr unsigned char kFirstWideLead = 0xE3;
   for (std::size_t i = 0; i < text.size(); ++i) {
-    const auto byte = static_cast<unsigned char>(text[i]);
-    if ((byte & 0xC0) != 0x80) {
-      columns -= byte >= kFirstWideLead ? 2 : 1;
+    if (!continues_character(text[i])) {
+      columns -= static_cast<unsigned char>(text[i]) >= kFirstWideLead ? 2 : 1;
     }
     if (columns < 1) {
       return text.substr(0, i) + "…";
@@ -128,7 +128,7 @@ std::string differing_rows(const std::string& expected, const std::string& writt
   constexpr std::size_t kKeptShared = 30;
   const auto shared = static_cast<std::size_t>(std::ranges::mismatch(expected, written).in1 - expected.begin());
   std::size_t from = shared > kMostShared ? shared - kKeptShared : 0;
-  while (from > 0 && (static_cast<unsigned char>(expected[from]) & 0xC0) == 0x80) {
+  while (from > 0 && continues_character(expected[from])) {
     --from;
   }
   const std::string mark = from > 0 ? "…" : "";
