@@ -293,6 +293,17 @@ def test_a_loss_that_is_not_finite_names_its_layer(layout):
     assert "sequence 1: document" in program.rhea("data", "inspect", "run", "--step", 3).stdout
 
 
+def test_limited_validation_covers_each_dataset_of_a_mixture():
+    write("digits.jsonl", [f"{number} {number**7}" for number in range(200)])
+    settings = ["dataset.weights=1,1", "validation.enable=true", "validation.share=0.3", "validation.steps=1"]
+    scores = []
+    for run, paths in {"ab": "texts.jsonl,digits.jsonl", "ba": "digits.jsonl,texts.jsonl"}.items():
+        pretrain(run, f"dataset.path={paths}", *settings, "training.steps=2", "optimizer.lr=0")
+        scores.append(program.metrics(run)[-1])
+    for name in ("loss/texts", "loss/digits", "loss", "bits_per_byte"):
+        assert scores[0][f"validation_{name}"] == pytest.approx(scores[1][f"validation_{name}"], rel=1e-4)
+
+
 def test_the_report_compares_only_like_with_like():
     program.write_texts(".", documents=600)
     held_out = ["validation.enable=true", "validation.share=0.2", "training.steps=2"]

@@ -55,7 +55,7 @@ HeldOutText measure_held_out_text(const DataLoader& validation, std::int64_t max
   constexpr std::size_t kCompressedBytes = 1'000'000;
   std::vector<std::int32_t> targets;
   const Corpora& corpora = validation.corpora();
-  const bool has_own_sets = validation.options().split == Split::kAll;  // each of which gets max_steps
+  const bool has_own_sets = validation.options().split == Split::kAll || max_steps >= 0;  // each of which gets max_steps
   for (std::size_t i = 0; i < (has_own_sets ? corpora.size() : 1); ++i) {
     const Corpora set = has_own_sets ? Corpora{corpora[i]} : corpora;
     std::ranges::copy(targets_of_all_ranks(set, validation.options(), max_steps), std::back_inserter(targets));

@@ -63,7 +63,8 @@ void plan_validations(RunContext& run) {
     return;
   }
   const ValidationConfig& config = run.config.validation;
-  const std::int64_t rows = validation_steps(*run.validation, config.steps) * run.validation->global_batch_size();
+  const std::int64_t most_steps = config.steps * std::ssize(run.validation->corpora());
+  const std::int64_t rows = validation_steps(*run.validation, most_steps) * run.validation->global_batch_size();
   const double cost = kForwardCost * static_cast<double>(rows) / static_cast<double>(run.state.loader.global_batch_size());
   if (config.max_overhead > 0) {
     const double multiple = std::ceil(cost / config.max_overhead / static_cast<double>(config.freq));
@@ -90,10 +91,11 @@ void run_validation(RunContext& run) {
     unbiased.emplace(run.state.model);
   }
   const ValidationConfig& config = run.config.validation;
-  const auto result = config.path.size() > 1 ? validate_each(run.state.model, *run.validation, config.steps, run.layout,
-                                                             run.world.device(), run.objective)
-                                             : validate(run.state.model, *run.validation, config.steps, run.layout,
-                                                        run.world.device(), run.objective, run.log.show_activity("validating"));
+  const bool is_by_dataset = config.path.size() > 1 || (config.steps >= 0 && run.validation->corpora().size() > 1);
+  const auto result =
+      is_by_dataset ? validate_each(run.state.model, *run.validation, config.steps, run.layout, run.world.device(), run.objective)
+                    : validate(run.state.model, *run.validation, config.steps, run.layout, run.world.device(), run.objective,
+                               run.log.show_activity("validating"));
   unbiased.reset();
   progress.stopped = !result;
   if (result && has_no_evaluator(run)) {
