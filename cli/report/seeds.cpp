@@ -3,6 +3,7 @@
 #include "cli/report/html.h"
 #include "rhea/config/run_config.h"
 #include "rhea/config/train_config.h"
+#include "rhea/core/json_view.h"
 #include "rhea/core/printable.h"
 #include "rhea/metrics/significance.h"
 #include "rhea/metrics/validation_history.h"
@@ -13,12 +14,14 @@
 #include <cmath>
 #include <numbers>
 #include <numeric>
+#include <regex>
 #include <set>
 
 namespace rhea::cli::report {
 namespace {
 
-constexpr const char* kHistory = "history";  // a key of SeededRun::settings
+constexpr const char* kHistory = "history";           // a key of SeededRun::settings
+constexpr const char* kDataVersion = "data version";  // likewise
 constexpr int kMostGenerations = 64;
 
 struct SeededRun {
@@ -59,6 +62,62 @@ void add_history(SeededRun& one, const RunSpec& spec, int generations) {
   add_history(one, earlier, generations - 1);
 }
 
+// Returns what the run has recorded of its data's content. Hashes of tokens are filed under what decides the vocabulary,
+// which a budget in seconds may change. The numbers of documents hold for any.
+SavedSettings facts_of_data(const SeededRun& one) {
+  static const std::regex corpus(R"((\d+) documents, \d+ tokens \(hash \w+\))");
+  const RunSpec& spec = one.spec;
+  const std::string vocabulary =
+      spec.setting("model.vocab_size") + spec.setting("tokenizer.path") + spec.setting("checkpoint.initial_load_path");
+  const std::string position = spec.data_starts.empty() ? "" : spec.data_starts.back().position;
+  SavedSettings facts;
+  for (std::sregex_iterator match(position.begin(), position.end(), corpus), end; match != end; ++match) {
+    facts["documents"] += match->str(1) + " ";
+    facts["lengths " + vocabulary] += match->str();
+  }
+  CheckpointConfig checkpoint;
+  read_saved_config(checkpoint, spec);
+  const std::int64_t step = read_validations(one.run->folder).back().step;
+  const std::filesystem::path identity = one.run->folder / checkpoint.folder / fmt::format("step-{}", step) / "identity.json";
+  if (std::filesystem::exists(identity)) {
+    facts["tokens " + vocabulary] = JsonFile(identity).top().string("identity.data", "");
+  }
+  return facts;
+}
+
+bool are_compatible_facts(const SavedSettings& a, const SavedSettings& b) {
+  return std::ranges::all_of(a, [&b](const auto& fact) { return !b.contains(fact.first) || b.at(fact.first) == fact.second; });
+}
+
+// Where runs that name the same data have read different contents, sets kDataVersion to the first run with each.
+void mark_data_versions(SeededRuns& runs) {
+  struct Version {
+    SavedSettings facts;
+    std::vector<SeededRun*> members;
+  };
+  std::map<SavedSettings, std::vector<Version>> by_settings;
+  for (SeededRun& one : runs) {
+    SavedSettings settings = one.settings;
+    std::erase_if(settings, [](const auto& entry) {
+      return entry.first.starts_with("optimizer.") || entry.first.starts_with("lr_scheduler.");
+    });
+    std::vector<Version>& versions = by_settings[settings];
+    SavedSettings facts = facts_of_data(one);
+    const auto found =
+        std::ranges::find_if(versions, [&facts](const Version& other) { return are_compatible_facts(facts, other.facts); });
+    Version& version = found == versions.end() ? versions.emplace_back(Version{}) : *found;
+    version.facts.merge(facts);
+    version.members.push_back(&one);
+  }
+  for (const auto& [settings, versions] : by_settings) {
+    for (const Version& version : versions) {
+      for (SeededRun* one : version.members) {
+        one->settings[kDataVersion] = versions.size() > 1 ? version.members.front()->run->name : "";
+      }
+    }
+  }
+}
+
 SeededRuns finished_runs(std::span<const Run> runs) {
   SeededRuns finished;
   for (const Run& run : runs) {
@@ -72,6 +131,7 @@ SeededRuns finished_runs(std::span<const Run> runs) {
       add_history(finished.back(), spec, kMostGenerations);
     }
   }
+  mark_data_versions(finished);
   return finished;
 }
 
@@ -109,6 +169,7 @@ std::string scored_data(const SeededRun& one) {
   std::string data = one.spec.setting("validation.path") + one.spec.setting("validation.split");
   if (one.spec.setting("validation.path") == R"("")") {
     data += one.spec.setting("dataset.path") + one.spec.setting("validation.share") + one.spec.setting("validation.split_by");
+    data += one.settings.at(kDataVersion);
   }
   return data;
 }
@@ -161,6 +222,8 @@ std::string group_label(const SeededRun& own, const SeededRuns& all) {
     };
     if (key == kRecipeChange && std::ranges::any_of(all, differs)) {
       parts.insert(parts.begin(), recipe_label(own));
+    } else if (key == kDataVersion && !own.settings.at(key).empty()) {
+      parts.push_back(fmt::format("the data of {}", own.settings.at(key)));
     } else if (key == kHistory) {
       const auto has_other = [&](const SeededRun& other) { return other.settings.at(key) != own.settings.at(key); };
       if (std::ranges::any_of(all, has_other)) {
@@ -218,6 +281,17 @@ std::vector<SeedGroup> group_by_settings(const SeededRuns& runs, const SeedMetri
   std::ranges::stable_sort(groups, {},
                            [&](const SeedGroup& group) { return (metric.higher_is_better ? -1 : 1) * mean_of_seeds(group); });
   return groups;
+}
+
+std::string note_of_repeats(const SeededRuns& runs, const std::vector<SeedGroup>& groups) {
+  std::vector<std::string> names;
+  for (const SeededRun& one : runs) {
+    if (std::ranges::none_of(groups,
+                             [&one](const SeedGroup& group) { return std::ranges::count(group.runs, one.run->name) > 0; })) {
+      names.push_back(one.run->name);
+    }
+  }
+  return names.empty() ? "" : fmt::format(" Left out, as repeats of a seed: {}.", fmt::join(names, ", "));
 }
 
 // Returns why the groups get no verdict, or nothing.
@@ -288,6 +362,7 @@ Ablation compare_seed_groups(std::span<const Run> runs) {
   } else {
     std::ranges::for_each(ablation.groups, [](SeedGroup& group) { group.standing = kMissing; });
   }
+  ablation.answer += note_of_repeats(finished, ablation.groups);
   if (finished.size() < runs.size()) {
     ablation.answer +=
         fmt::format(" Left out, as unfinished or not validated: {} of {} runs.", runs.size() - finished.size(), runs.size());

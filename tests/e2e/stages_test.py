@@ -323,6 +323,16 @@ def test_the_report_compares_only_like_with_like():
         assert words in program.rhea("report", *sorted(pathlib.Path().glob(pattern))).stdout
 
 
+def test_the_report_tells_versions_of_a_file_apart():
+    settings = ["dataset.path=own.jsonl", "validation.enable=true", "validation.share=0.2", "training.steps=2"]
+    for run, seed, first in (("old-1", 1, 100), ("old-2", 2, 100), ("again", 2, 100), ("new-1", 1, 101)):
+        write("own.jsonl", [f"the number {first + number}" for number in range(100)])
+        pretrain(run, *settings, f"debug.seed={seed}")
+    text = program.rhea("report", "old-1", "old-2", "again", "new-1").stdout
+    assert "the data of old-1 (old-1, old-2)" in text and "the data of new-1 (new-1)" in text
+    assert "scored on different data" in text and "repeats of a seed: again." in text
+
+
 def test_the_report_groups_by_the_batch_of_all_ranks():
     program.write_texts(".", documents=600)
     settings = ["validation.enable=true", "validation.share=0.2", "training.steps=2"]
