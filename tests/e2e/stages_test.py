@@ -293,6 +293,17 @@ def test_a_loss_that_is_not_finite_names_its_layer(layout):
     assert "sequence 1: document" in program.rhea("data", "inspect", "run", "--step", 3).stdout
 
 
+def test_limited_validation_covers_each_dataset_of_a_mixture():
+    write("digits.jsonl", [f"{number} {number**7}" for number in range(200)])
+    settings = ["dataset.weights=1,1", "validation.enable=true", "validation.share=0.3", "validation.steps=1"]
+    scores = []
+    for run, paths in {"ab": "texts.jsonl,digits.jsonl", "ba": "digits.jsonl,texts.jsonl"}.items():
+        pretrain(run, f"dataset.path={paths}", *settings, "training.steps=2", "optimizer.lr=0")
+        scores.append(program.metrics(run)[-1])
+    for name in ("loss/texts", "loss/digits", "loss", "bits_per_byte"):
+        assert scores[0][f"validation_{name}"] == pytest.approx(scores[1][f"validation_{name}"], rel=1e-4)
+
+
 def test_the_report_compares_only_like_with_like():
     program.write_texts(".", documents=600)
     held_out = ["validation.enable=true", "validation.share=0.2", "training.steps=2"]
@@ -310,6 +321,16 @@ def test_the_report_compares_only_like_with_like():
     answers = {"cut-*": "different data", "block-*": "held padding", "way-*": "the stages of way-staged-1"}
     for pattern, words in (answers | dict.fromkeys(["later-*", "third-*"], "only in their seed")).items():
         assert words in program.rhea("report", *sorted(pathlib.Path().glob(pattern))).stdout
+
+
+def test_the_report_tells_versions_of_a_file_apart():
+    settings = ["dataset.path=own.jsonl", "validation.enable=true", "validation.share=0.2", "training.steps=2"]
+    for run, seed, first in (("old-1", 1, 100), ("old-2", 2, 100), ("again", 2, 100), ("new-1", 1, 101)):
+        write("own.jsonl", [f"the number {first + number}" for number in range(100)])
+        pretrain(run, *settings, f"debug.seed={seed}")
+    text = program.rhea("report", "old-1", "old-2", "again", "new-1").stdout
+    assert "the data of old-1 (old-1, old-2)" in text and "the data of new-1 (new-1)" in text
+    assert "scored on different data" in text and "repeats of a seed: again." in text
 
 
 def test_the_report_groups_by_the_batch_of_all_ranks():
