@@ -14,7 +14,6 @@
 #include <cmath>
 #include <numbers>
 #include <numeric>
-#include <regex>
 #include <set>
 
 namespace rhea::cli::report {
@@ -62,27 +61,19 @@ void add_history(SeededRun& one, const RunSpec& spec, int generations) {
   add_history(one, earlier, generations - 1);
 }
 
-// Returns what the run has recorded of its data's content. Hashes of tokens are filed under what decides the vocabulary,
-// which a budget in seconds may change. The numbers of documents hold for any.
+// Returns the hash of the run's tokens, under what decides the vocabulary, which a budget in seconds may change.
 SavedSettings facts_of_data(const SeededRun& one) {
-  static const std::regex corpus(R"((\d+) documents, \d+ tokens \(hash \w+\))");
   const RunSpec& spec = one.spec;
-  const std::string vocabulary =
-      spec.setting("model.vocab_size") + spec.setting("tokenizer.path") + spec.setting("checkpoint.initial_load_path");
-  const std::string position = spec.data_starts.empty() ? "" : spec.data_starts.back().position;
-  SavedSettings facts;
-  for (std::sregex_iterator match(position.begin(), position.end(), corpus), end; match != end; ++match) {
-    facts["documents"] += match->str(1) + " ";
-    facts["lengths " + vocabulary] += match->str();
-  }
   CheckpointConfig checkpoint;
   read_saved_config(checkpoint, spec);
   const std::int64_t step = read_validations(one.run->folder).back().step;
   const std::filesystem::path identity = one.run->folder / checkpoint.folder / fmt::format("step-{}", step) / "identity.json";
-  if (std::filesystem::exists(identity)) {
-    facts["tokens " + vocabulary] = JsonFile(identity).top().string("identity.data", "");
+  if (!std::filesystem::exists(identity)) {
+    return {};
   }
-  return facts;
+  const std::string vocabulary =
+      spec.setting("model.vocab_size") + spec.setting("tokenizer.path") + spec.setting("checkpoint.initial_load_path");
+  return {{vocabulary, std::string(JsonFile(identity).top().string("identity.data", ""))}};
 }
 
 bool are_compatible_facts(const SavedSettings& a, const SavedSettings& b) {
