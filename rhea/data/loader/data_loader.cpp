@@ -360,7 +360,7 @@ Batch DataLoader::read_microbatch() {
   batch.tokens.resize(size);
   batch.labels.resize(size);
   batch.example_of.resize(size, -1);
-  batch.is_weighted = std::ranges::any_of(corpora_, [](const auto& corpus) { return corpus->is_weighted(); });
+  batch.is_weighted = std::ranges::any_of(corpora_, &TokenCorpus::is_weighted);
   batch.document_starts.resize(options_.document_mask ? size : 0);
   for (std::int64_t row = 0; row < batch.rows; ++row) {
     rows_->read_row(batch, row);

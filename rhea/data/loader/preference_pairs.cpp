@@ -32,8 +32,7 @@ bool has_equal_sequences(const FramedDocuments& documents, std::int64_t chosen, 
 
 PairLengths fit_pair(const FramedDocuments& documents, std::int64_t chosen, const DataLoaderOptions& options) {
   const std::int64_t row = options.seq_len;
-  const PairLengths whole{.fit = PairFit::kWhole,
-                          .chosen = last_target(documents, chosen, documents.length(chosen)),
+  const PairLengths whole{.chosen = last_target(documents, chosen, documents.length(chosen)),
                           .rejected = last_target(documents, chosen + 1, documents.length(chosen + 1))};
   if (has_equal_sequences(documents, chosen, whole)) {
     return {.fit = PairFit::kIdentical};

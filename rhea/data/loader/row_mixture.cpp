@@ -124,11 +124,8 @@ std::size_t RowMixture::next() const {
   if (!weights_.empty()) {
     return next_by_weight();
   }
-  std::size_t i = 0;
-  while (i + 1 < corpora_.size() && corpora_[i]->ended()) {
-    ++i;
-  }
-  return i;
+  const auto last = corpora_.end() - 1;  // gives padding when all have ended
+  return std::ranges::find_if_not(corpora_.begin(), last, &RowSource::ended) - corpora_.begin();
 }
 
 // Of the corpora that may give this row without getting ahead of their share by 1 or more, the one that must give a row first in

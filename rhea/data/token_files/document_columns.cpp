@@ -6,6 +6,7 @@
 
 #include <fmt/ranges.h>
 
+#include <algorithm>
 #include <charconv>
 
 namespace rhea {
@@ -45,11 +46,8 @@ DocumentColumns::DocumentColumns(const std::filesystem::path& path, bool is_weig
 }
 
 std::uint64_t DocumentColumns::hash_of_weights() const {
-  std::vector<double> weights;
-  weights.reserve(entries_.size());
-  for (const Entry& entry : entries_) {
-    weights.push_back(entry.weight);
-  }
+  std::vector<double> weights(entries_.size());
+  std::ranges::transform(entries_, weights.begin(), &Entry::weight);
   return hash_name({reinterpret_cast<const char*>(weights.data()), weights.size() * sizeof(double)});
 }
 
