@@ -20,21 +20,21 @@ constexpr std::string_view kMagenta = "\033[35m";
 constexpr std::string_view kYellow = "\033[33m";
 constexpr std::string_view kReset = "\033[0m";
 
-struct Field {
+struct ConsoleField {
   std::string_view colour;
   std::string text;
 };
 
-std::string join(const std::vector<Field>& fields, bool colour) {
+std::string join(const std::vector<ConsoleField>& fields, bool colour) {
   std::string line;
-  for (const Field& field : fields) {
+  for (const ConsoleField& field : fields) {
     line += line.empty() ? "" : "  ";
     line += colour ? fmt::format("{}{}{}", field.colour, field.text, kReset) : field.text;
   }
   return line;
 }
 
-Field memory_field(double gib, double share) {
+ConsoleField memory_field(double gib, double share) {
   return {kTurquoise, fmt::format("memory: {:5.2f}GiB({:.2f}%)", gib, 100.0 * share)};
 }
 
@@ -46,7 +46,7 @@ std::string named_text(const std::vector<std::pair<std::string, double>>& metric
   return text;
 }
 
-Field speed_field(double tokens_per_second, const CountNames& names) {
+ConsoleField speed_field(double tokens_per_second, const CountNames& names) {
   return {kBlue, fmt::format("{}: {}", names.rate, decimal_with_thousands(tokens_per_second))};
 }
 
@@ -78,11 +78,12 @@ std::string progress_text(const ProgressStatus& status, const CountNames& names)
 
 // ">" keeps "nan" and "inf" on the right as well, as Python does.
 std::string console_line(const StepMetrics& m, bool colour, bool is_short, const CountNames& names) {
-  std::vector<Field> fields = {
+  std::vector<ConsoleField> fields = {
       {kRed, fmt::format("step: {:2}", m.step)},
       {kGreen, fmt::format("loss: {:>8.5f}", m.loss)},
       {kOrange, fmt::format("grad_norm: {:>7.4f}", m.grad_norm)},
-      is_short ? Field{kTurquoise, fmt::format("memory: {:.2f}GiB", m.memory_gib)} : memory_field(m.memory_gib, m.memory_share),
+      is_short ? ConsoleField{kTurquoise, fmt::format("memory: {:.2f}GiB", m.memory_gib)}
+               : memory_field(m.memory_gib, m.memory_share),
       speed_field(m.tokens_per_second, names),
   };
   const bool counts_flops = names.total == kTokenNames.total;  // most of a Module's operations are libtorch's
