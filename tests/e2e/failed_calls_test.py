@@ -145,6 +145,11 @@ def test_a_table_takes_a_setting_for_each_reading_of_a_mark(tmp_path):
     inspect(tmp_path, 4, data, *TABLE, "dataset.column_map=mark=")
 
 
+def test_the_mark_of_a_table_leaves_its_label_as_data(tmp_path):
+    rows = [["question", "answer", "error", "label"], ["A", "Yes.", "", "false"], ["B", "Oops", "ReadTimeout", "true"]]
+    inspect(tmp_path, 1, write(tmp_path, "t.csv", as_csv(rows)), *TABLE, "dataset.column_map=mark=error")
+
+
 def test_a_table_run_keeps_its_reading_of_a_mark(tmp_path):
     data = errors_csv(tmp_path, *([f"Yes {i}.", ""] for i in range(3)), ["Oops", "ReadTimeout"])
     run(tmp_path, "finetune", data, *TABLE, "dataset.column_map=mark=error", "training.steps=1", "job.dump_folder=run")

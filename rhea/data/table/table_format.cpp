@@ -5,6 +5,7 @@
 #include "rhea/core/text.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/split_records.h"
+#include "rhea/data/sample_formats/column_advice.h"
 #include "rhea/data/sample_formats/logs/logged_reply.h"
 #include "rhea/data/sample_formats/prompt_hashes.h"
 #include "rhea/data/sample_formats/record_fields.h"
@@ -74,7 +75,12 @@ std::string mark_of_row(const JsonView& record, std::vector<std::string> inputs,
   }
   std::vector<std::string> unused = other_columns(record, inputs);
   if (!column_map.empty()) {
-    return marked_defect(record, unused, ColumnMap(column_map), {});
+    const ColumnMap columns(column_map);
+    std::erase_if(unused, [&columns](const std::string& name) {  // a table's label is data, unless it is the mark
+      return is_one_of_fields(name, kPreferenceLabelNames) &&
+             canonical_field_name(name) != canonical_field_name(columns.column_of("mark"));
+    });
+    return marked_defect(record, unused, columns, {});
   }
   std::erase_if(unused, [&record](const std::string& name) { return is_unclear_mark(record, name); });
   const bool has_response = is_one_response(outputs) && !field_text(record, outputs.front()).empty();
