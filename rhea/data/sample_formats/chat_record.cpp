@@ -2,6 +2,7 @@
 
 #include "rhea/chat/messages.h"
 #include "rhea/chat/normalize/message_fields.h"
+#include "rhea/chat/normalize/normalize_message.h"
 #include "rhea/core/text.h"
 #include "rhea/data/pictures/picture_examples.h"
 #include "rhea/data/readers/field_names.h"
@@ -360,7 +361,13 @@ bool is_taken_apart(const JsonView& record, const ChatSchema& schema, std::strin
                                       [&](std::string_view path) { return !path.empty() && root_field(record, path) == *field; });
 }
 
-// One malformed call does not stop a log.
+bool has_null_content(const JsonView& message) {
+  const std::string role = scalar_member(message, {"role", "from"});
+  return !role.empty() && canonical_role(role) != "assistant" && names_member(message, {"content", "value"}) &&
+         !find_member(message, {"content", "value", "parts", "tool_calls"});
+}
+
+// One malformed call does not stop a log, nor one null message a file of chats.
 ChatRecord read_messages_of(const JsonView& record, const ChatSchema& schema, const ColumnMap& columns, bool reads_prompts) {
   try {
     if (schema.has_request) {
@@ -373,6 +380,10 @@ ChatRecord read_messages_of(const JsonView& record, const ChatSchema& schema, co
                                             : ChatRecord{.messages = read_conversation(field_at(record, schema.messages))};
   } catch (const Error&) {
     if (!schema.has_request && find_reply_field(record, schema.messages).empty()) {
+      const auto messages = schema.messages.empty() ? std::nullopt : find_field(record, schema.messages);
+      if (messages && messages->is_array() && std::ranges::any_of(messages->items(), has_null_content)) {
+        return {.defect = "the text of a message is null"};
+      }
       throw;
     }
     return {.defect = kUnreadableCall};

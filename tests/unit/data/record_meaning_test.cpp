@@ -119,6 +119,13 @@ TEST(ChatRecords, APromptEndsWithItsReference) {
   }
 }
 
+TEST(ChatRecords, AChatWithANullMessageIsSkipped) {
+  for (const char* json : {R"({"messages": [{"role": "user", "content": null}, @assistant(B)]})",
+                           R"({"conversations": [{"from": "human", "value": null}, {"from": "gpt", "value": "B"}]})"}) {
+    EXPECT_EQ(chat_in(json).defect, "the text of a message is null") << json;
+  }
+}
+
 TEST(ChatRecords, AMissingResponseIsSkippedUnlessItIsContext) {
   const auto pair_defect_in = [](const std::string& json) {
     return read_pair(ParsedJson(with_messages(json)).top(), pair_columns({}), ReadOptions()).defect;
