@@ -84,6 +84,10 @@ bool names_data(const std::string& word) {
   if (std::error_code ignored; std::filesystem::is_directory(word, ignored)) {
     return is_data_folder(word);
   }
+  const std::size_t comma = word.find(',');
+  if (comma != std::string::npos && names_data(word.substr(0, comma)) && names_data(word.substr(comma + 1))) {
+    return true;
+  }
   return is_hub_dataset(word) || (has_data_format(word) && !is_part_of_model(word) && !is_model_address(word));
 }
 

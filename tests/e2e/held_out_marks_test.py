@@ -74,7 +74,7 @@ def test_eval_keeps_to_the_test_file_of_a_folder_beside_a_file():
     write("d/train.csv", rows("TRAINROW", 6))
     write("d/test.csv", rows("TESTROW", 2))
     for more in write("plain.csv", rows("MOREROW", 2)), write("marked.csv", rows("MOREROW", 2, "holdout"), "split"):
-        require_error(rhea("eval", "base", f"dataset.path={more},d", *COLUMNS, check=False), f"but {more} has no such split")
+        require_error(rhea("eval", "base", f"{more},d", *COLUMNS, check=False), f"but {more} has no such split")
     write("more.csv", rows("TRAINROW", 2, "train") + rows("MOREROW", 2, "test"), "split")
     require_error(rhea("eval", "base", "more.csv,marked.csv", *COLUMNS, check=False), "but more.csv has no such rows")
     rhea("eval", "base", "d,more.csv", *COLUMNS, "eval.output=scores", "eval.max_new_tokens=4")
