@@ -578,7 +578,12 @@ ChatRecord ChatRecordReader::read(const JsonView& record) const {
     defect = defect.empty() ? chat_defect(record, chat.unused_fields, chat.messages, chat.origin) : defect;
   }
   if (defect.empty() && !reads_prompts_) {
-    defect = empty_response_defect(chat.messages);
+    for (jinja::Value& message : chat.messages) {  // an empty turn before the last response is only context
+      if (is_assistant(message)) {
+        defect = is_empty_response(message) ? kEmptyResponse : "";
+        message = defect.empty() ? message : with_field(message, "weight", 0);
+      }
+    }
   }
   return defect.empty() ? std::move(chat) : ChatRecord{.defect = std::move(defect)};
 }

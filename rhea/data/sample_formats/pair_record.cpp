@@ -204,9 +204,11 @@ class PairReader {
     }
     const auto& [chosen, rejected] = pair_.chats;
     const auto [in_chosen, in_rejected] = std::ranges::mismatch(chosen, rejected, jinja::equal);  // where their prompt ends
-    std::string defect = reading_->checks_media ? media_defect(*record_, pair_.unused_fields, chosen) : "";
-    defect = defect.empty() ? empty_response_defect({in_chosen, chosen.end()}) : defect;
-    defect = defect.empty() ? empty_response_defect({in_rejected, rejected.end()}) : defect;
+    const std::string defect = reading_->checks_media ? media_defect(*record_, pair_.unused_fields, chosen) : "";
+    if (defect.empty() && (std::any_of(in_chosen, chosen.end(), is_empty_response) ||
+                           std::any_of(in_rejected, rejected.end(), is_empty_response))) {
+      return kEmptyResponse;
+    }
     return defect.empty() ? failure_defect(*record_, pair_.unused_fields) : defect;
   }
 

@@ -218,12 +218,9 @@ std::string chat_defect(const JsonView& record, std::span<const std::string> unu
   return is_half ? R"(the response lacks its tool calls, which are in "tool_calls")" : defect;
 }
 
-std::string empty_response_defect(std::span<const jinja::Value> messages) {
-  const auto says_nothing = [](const jinja::Value& message) {
-    return is_assistant(message) && !is_masked(message) && !get_field(message, "tool_calls").truth() &&
-           trimmed(content_text(without_reasoning(message))).empty();
-  };
-  return std::ranges::any_of(messages, says_nothing) ? "a response is empty" : "";
+bool is_empty_response(const jinja::Value& message) {
+  return is_assistant(message) && !is_masked(message) && !get_field(message, "tool_calls").truth() &&
+         trimmed(content_text(without_reasoning(message))).empty();
 }
 
 std::string media_defect(const JsonView& record, std::span<const std::string> unused, std::span<const jinja::Value> messages) {

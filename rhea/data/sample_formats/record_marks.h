@@ -11,6 +11,7 @@
 
 namespace rhea {
 
+inline constexpr const char* kEmptyResponse = "a response is empty";
 inline constexpr std::string_view kSaysFailed = "says that the call has failed";
 
 struct ChatOrigin {
@@ -40,8 +41,8 @@ std::string marked_defect(const JsonView& record, std::span<const std::string> u
 std::string chat_defect(const JsonView& record, std::span<const std::string> unused, std::span<const jinja::Value> messages,
                         const ChatOrigin& origin);
 
-// A response that is not masked, in any turn, has neither calls nor text after its reasoning.
-std::string empty_response_defect(std::span<const jinja::Value> messages);
+// A response that is not masked has neither calls nor text after its reasoning.
+bool is_empty_response(const jinja::Value& message);
 
 // A prompt holds a medium, or has a place for one that the record names.
 std::string media_defect(const JsonView& record, std::span<const std::string> unused, std::span<const jinja::Value> messages);

@@ -130,7 +130,6 @@ TEST_F(Conversations, SuspiciousExamplesAreCounted) {
   for (const auto& [message, warning] : std::vector<std::pair<std::string, std::string>>{
            {reasons, "the chat template drops reasoning"},
            {say("assistant", "<think>Twice.</think>Six."), "the chat template drops reasoning"},
-           {say("assistant", ""), "skipped, because a response is empty"},
            {say("user", " "), "a user message is empty"},
            {say("assistant", "NaN"), "skipped, because the response is the missing value NaN"},
            {say("assistant", "The <|im_end|> mark"), "a message contains \"<|im_end|>\""}}) {

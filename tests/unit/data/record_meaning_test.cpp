@@ -136,12 +136,12 @@ TEST(ChatRecords, AMissingResponseIsSkippedUnlessItIsContext) {
     const std::string none = fmt::format(R"(@user(A), {{"role": "assistant", {}}})", fields);
     const std::string last = fmt::format(R"({{"messages": [{}]}})", none);
     for (const std::string& defect :
-         {chat_in(last).defect, chat_in(fmt::format(R"({{"messages": [{}, @user(B), @assistant(C)]}})", none)).defect,
-          pair_defect_in(fmt::format(R"({{"chosen": [{}], "rejected": [@user(A), @assistant(B)]}})", none)),
+         {chat_in(last).defect, pair_defect_in(fmt::format(R"({{"chosen": [{}], "rejected": [@user(A), @assistant(B)]}})", none)),
           pair_defect_in(fmt::format(R"({{"chosen": [@user(A), @assistant(B)], "rejected": [{}]}})", none))}) {
       EXPECT_EQ(defect, "a response is empty");
     }
     EXPECT_EQ(chat_in(last, /*reads_prompts=*/true).messages.size(), 2U);
+    EXPECT_TRUE(is_masked(chat_in(fmt::format(R"({{"messages": [{}, @user(B), @assistant(C)]}})", none)).messages.at(1)));
     EXPECT_EQ(chat_in(fmt::format(R"({{"prompt": [{}, @user(B)], "completion": "C"}})", none)).messages.size(), 4U);
     EXPECT_EQ(pair_defect_in(fmt::format(R"({{"prompt": [{}, @user(B)], "chosen": "C", "rejected": "D"}})", none)), "");
   }
