@@ -9,7 +9,7 @@ import torch
 from grpo_setup import write_records
 from program import rhea
 from server import CHAT, TEXT, edit_json, serve, user
-from tiny_base import VOCAB, make_base, read_lines
+from tiny_base import CHATML, VOCAB, make_base, read_lines
 from torch_llama import TorchLlama
 
 pytestmark = pytest.mark.core
@@ -264,7 +264,12 @@ def test_a_rows_own_system_message_wins(tmp_path, server):
 
 
 def test_predict_leaves_out_a_thought_that_the_prompt_opens(tmp_path):
-    opens_thought = TEMPLATE.replace(" if enable_thinking", "")
+    opens_thought = CHATML + "{{ '<think>' if add_generation_prompt and messages[0].content == 'Hi' }}"
     edit_json(make_base(tmp_path / "thinker", tied=False) / "tokenizer_config.json", chat_template=opens_thought)
-    (row,) = predict(tmp_path, tmp_path / "thinker", [{"prompt": "Hi"}], "predict.max_new_tokens=8")
-    assert not row["response"]
+    write_records(tmp_path / "rows.jsonl", [{"prompt": "Hi"}, {"prompt": "Ho"}])
+    settings = ["dataset.path=rows.jsonl", "predict.max_new_tokens=8", "--output", "out.jsonl"]
+    done = rhea("predict", "./thinker", *settings, cwd=tmp_path, check=False)
+    assert done.returncode == 1 and "1 of 2 rows have no response" in done.stderr
+    thought, answered = read_lines(tmp_path / "out.jsonl")
+    assert thought["response"] is None and answered["response"] is not None
+    assert "cut off before its answer" in thought["prediction_note"] and "predict.max_new_tokens" in thought["prediction_note"]

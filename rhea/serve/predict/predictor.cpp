@@ -248,6 +248,14 @@ Prediction Predictor::finish_row(OpenRow& open, const Completion& completion) co
   serve::ChoiceDecoder& decoder = open.decoder.value();  // NOLINT(bugprone-unchecked-optional-access)
   decoder.finish(completion.reason == FinishReason::kLength);
   const serve::Delta delta = decoder.take();
+  const std::string reasoning(trimmed(delta.reasoning));
+  const bool has_reasoned = open.output.in_reasoning || !delta.reasoning.empty();
+  if (delta.finish_reason == "length" && has_reasoned && trimmed(delta.content).empty() && delta.tool_calls.empty()) {
+    return {.response = "",
+            .problem = "cut off before its answer. Reasoning counts against predict.max_new_tokens too",
+            .is_cut_off = true,
+            .reasoning = reasoning};
+  }
   if (!open.checked_schema.empty() && delta.tool_calls.empty() && delta.finish_reason != "length") {
     if (const std::string violation = schema_violation(open.checked_schema, delta.content); !violation.empty()) {
       return {.response = "", .problem = fmt::format("it does not fit the logged schema ({})", violation)};
@@ -262,7 +270,7 @@ Prediction Predictor::finish_row(OpenRow& open, const Completion& completion) co
   return {.response = response_text(delta, task_->decoder.with_schema(json_schema_), open.keeps_indent),
           .problem = "",
           .is_cut_off = delta.finish_reason == "length",
-          .reasoning = std::string(trimmed(delta.reasoning)),
+          .reasoning = reasoning,
           .default_tools = open.has_default_tools ? task_->source.tools : "",
           .confidence = confidence};
 }
