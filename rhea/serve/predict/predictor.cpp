@@ -28,14 +28,9 @@
 namespace rhea {
 namespace {
 
-// Training tokenized a prompt together with its response, whose first token may include the prompt's last space.
+// Training counts a prompt's last space as part of the response.
 std::vector<std::int32_t> encode_text_prompt(const serve::ServedModel& model, const std::string& text) {
-  std::vector<std::int32_t> ids = serve::encode_text(model, text, model.adds_bos);
-  if (text.ends_with(' ')) {
-    const std::vector<std::int32_t> continued = serve::encode_text(model, text + "a", model.adds_bos);
-    ids.erase(std::ranges::mismatch(ids, continued).in1, ids.end());
-  }
-  return ids;
+  return serve::encode_text(model, text.substr(0, text.size() - (text.ends_with(' ') ? 1 : 0)), model.adds_bos);
 }
 
 void set_tool_options(const PromptRow& row, const std::string& default_tools, serve::OutputOptions& output) {
