@@ -18,7 +18,7 @@ checked_files() {
 }
 
 # All files of this commit have passed clang-tidy. To advance it, run --tidy-all.
-tidy_commit=25d872ab
+tidy_commit=7a926b4d
 
 changed_sources() {
   if git cat-file -e "$tidy_commit" 2>/dev/null; then
