@@ -66,7 +66,15 @@ std::vector<std::int32_t> with_next_pictures(std::span<const std::int32_t> ids, 
 }  // namespace
 
 bool has_pictures(const Task& task, const Tokenizer& tokenizer) {
-  return tokenizer.image_processor() != nullptr && has_responses(task) && !pictures_of_task(task).empty();
+  if (tokenizer.image_processor() == nullptr || !has_responses(task)) {
+    return false;
+  }
+  for (std::int64_t i = 0; i < task.size; ++i) {
+    if (!pictures_of_example(task, i).empty()) {
+      return true;
+    }
+  }
+  return false;
 }
 
 Task with_shuffled_pictures(Task task, const Tokenizer& tokenizer) {
