@@ -361,6 +361,20 @@ bool is_taken_apart(const JsonView& record, const ChatSchema& schema, std::strin
                                       [&](std::string_view path) { return !path.empty() && root_field(record, path) == *field; });
 }
 
+bool ends_with_empty_response(const std::vector<jinja::Value>& messages) {
+  const auto last = std::find_if(messages.rbegin(), messages.rend(), is_assistant);
+  return last != messages.rend() && is_empty_response(*last);
+}
+
+// An empty turn before the last response is only context.
+void mask_empty_responses(std::vector<jinja::Value>& messages) {
+  for (jinja::Value& message : messages) {
+    if (is_empty_response(message)) {
+      message = with_field(message, "weight", 0);
+    }
+  }
+}
+
 bool has_null_content(const JsonView& message) {
   const std::string role = scalar_member(message, {"role", "from"});
   return !role.empty() && canonical_role(role) != "assistant" && names_member(message, {"content", "value"}) &&
@@ -578,12 +592,8 @@ ChatRecord ChatRecordReader::read(const JsonView& record) const {
     defect = defect.empty() ? chat_defect(record, chat.unused_fields, chat.messages, chat.origin) : defect;
   }
   if (defect.empty() && !reads_prompts_) {
-    for (jinja::Value& message : chat.messages) {  // an empty turn before the last response is only context
-      if (is_assistant(message)) {
-        defect = is_empty_response(message) ? kEmptyResponse : "";
-        message = defect.empty() ? message : with_field(message, "weight", 0);
-      }
-    }
+    defect = ends_with_empty_response(chat.messages) ? kEmptyResponse : "";
+    mask_empty_responses(chat.messages);
   }
   return defect.empty() ? std::move(chat) : ChatRecord{.defect = std::move(defect)};
 }
